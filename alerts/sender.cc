@@ -4,7 +4,19 @@
 
 #include <utility>
 
+#include "base/text.h"
+
 namespace fettle::alerts {
+namespace {
+
+/// A quotation may have any bytes, for which a receiver would refuse the whole message.
+Delivery in_valid_utf8(Delivery delivery) {
+  for (std::string* text : {&delivery.text, &delivery.title, &delivery.json})
+    *text = valid_utf8(std::move(*text));
+  return delivery;
+}
+
+}  // namespace
 
 Sender::Sender(io::Loop& loop, ReceiverContext context)
     : loop_(loop), context_(std::move(context)) {}
@@ -30,19 +42,19 @@ void Sender::send(const core::ReceiverSpec& receiver, const Delivery& delivery, 
   }
   const std::uint64_t number = next_++;
   Receiver& one = *under_way_.emplace(number, std::move(*made)).first->second;
-  one.deliver(
-      delivery, [this, number, receiver, delivery, done = std::move(done)](const Receipt& receipt) {
-        forget(number);
-        if (!receipt.may_be_too_large) return done(hold_if_asked(receiver, receipt));
-        const Delivery brief = delivery.in_short();
-        if (brief.text.size() + brief.json.size() >= delivery.text.size() + delivery.json.size())
-          return done(hold_if_asked(receiver, receipt));
-        send(receiver, brief, [done, refusal = receipt.reason](Receipt second) {
-          if (second.result == core::DeliveryResult::Delivered)
-            second.reason += " It takes large alerts only in a short form: " + refusal + ".";
-          done(second);
-        });
-      });
+  one.deliver(in_valid_utf8(delivery), [this, number, receiver, delivery,
+                                        done = std::move(done)](const Receipt& receipt) {
+    forget(number);
+    if (!receipt.may_be_too_large) return done(hold_if_asked(receiver, receipt));
+    const Delivery brief = delivery.in_short();
+    if (brief.text.size() + brief.json.size() >= delivery.text.size() + delivery.json.size())
+      return done(hold_if_asked(receiver, receipt));
+    send(receiver, brief, [done, refusal = receipt.reason](Receipt second) {
+      if (second.result == core::DeliveryResult::Delivered)
+        second.reason += " It takes large alerts only in a short form: " + refusal + ".";
+      done(second);
+    });
+  });
 }
 
 void Sender::look(const core::ReceiverSpec& receiver, std::function<void(Status)> done) {
@@ -85,7 +97,7 @@ void Sender::restore_next() {
     }
     restoring_ = next_++;
     Receiver& one = *under_way_.emplace(restoring_, std::move(*made)).first->second;
-    return one.deliver(restores_.front().delivery, [this](const Receipt& receipt) {
+    return one.deliver(in_valid_utf8(restores_.front().delivery), [this](const Receipt& receipt) {
       forget(restoring_);
       if (receipt.result == core::DeliveryResult::Delivered) {
         restores_.pop_front();

@@ -144,6 +144,15 @@ std::size_t character_size(std::string_view text) {
   return forbidden ? 0 : size;
 }
 
+std::string valid_utf8(std::string text) {
+  for (std::size_t at = 0; at < text.size();) {
+    const std::size_t size = character_size(std::string_view(text).substr(at));
+    if (size == 0) text[at] = '?';
+    at += std::max<std::size_t>(size, 1);
+  }
+  return text;
+}
+
 std::string json_part(std::string_view text) {
   std::string part;
   while (!text.empty()) {

@@ -49,6 +49,9 @@ std::string without_mentions(std::string_view text);
 /// `text` as it stands between the quotes of a JSON string. A byte that is no UTF-8 becomes `?`.
 std::string json_part(std::string_view text);
 
+/// Each byte that is no UTF-8 becomes `?`.
+std::string valid_utf8(std::string text);
+
 /// The length of the UTF-8 character with which `text` begins; 0: it begins with none.
 std::size_t character_size(std::string_view text);
 

@@ -53,4 +53,23 @@ TEST(ErrorLine, TheServicesOwnErrorsComeFirst) {
   EXPECT_EQ(found.advice, "Renew it.");
 }
 
+TEST(ErrorLine, EachKindHasItsOwnCause) {
+  for (const auto& [line, cause] : core::Texts{
+           {"NCCL WARN Error: failed to extend /dev/shm/nccl-a, error: No space left on device",
+            "shared memory"},
+           {"OSError: [Errno 28] No space left on device", "disk"},
+           {"ImportError: libcudart.so.13: cannot open shared object file", "library"},
+           {"error loading model: unknown model architecture: 'new'", "kind of model"},
+           {"error loading model: missing tensor 'blk.0.ssm_in.weight'", "model's file"},
+           {"CUDA error: no kernel image is available for execution on the device", "not built"},
+           {"RuntimeError: Insufficient VRAM for model and cache", "out of memory"},
+           {"what():  vk::Queue::submit: ErrorDeviceLost", "timeout"},
+           {"RuntimeError: CUDA error: device-side assert triggered", "fatal GPU error"},
+           {"AssertionError: failed to get the hash of the compiled graph", "compile cache"},
+           {"error: Context size has been exceeded.", "context"}}) {
+    EXPECT_TRUE(error_in_log({line}, true).cause.contains(cause)) << line;
+  }
+  EXPECT_EQ(error_in_log({"Using cache directory: /a/torch_compile_cache/b"}, true).cause, "");
+}
+
 }  // namespace fettle::actions

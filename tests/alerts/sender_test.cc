@@ -153,5 +153,13 @@ TEST_F(Restoring, AFailingReceiverIsAskedOnceARound) {
   EXPECT_TRUE(failures_[0].ends_with("responded 502")) << failures_[0];
 }
 
+TEST_F(Sending, APlainTextIsValidUtf8) {
+  const Hook hook(200, "{}");
+  Delivery quoting = down_;
+  quoting.text = "\"/srv/mod\xe8le, größe \xe2\x82\"";  // as JSON, which the hook reads
+  send(receiver_at(hook, "ntfy"), quoting);
+  EXPECT_EQ(hook.body(), "/srv/mod?le, größe ??");
+}
+
 }  // namespace
 }  // namespace fettle::alerts::sender_test

@@ -23,6 +23,10 @@ constexpr std::array kKnownErrors{
         "flag:|flag provided but not defined|error: unexpected argument|the following arguments "
         "are required|error: invalid value*--|error: ambiguous option",
         "the engine rejects its command line", "correct the flag; an update may have changed it."},
+    KnownError{"/dev/shm*no space left|no space left*/dev/shm|error while creating shared memory "
+               "segment|insufficient shared memory|insufficient space in /dev/shm",
+               "the shared memory is too small",
+               "enlarge /dev/shm; a container needs `--shm-size` or `--ipc=host`."},
     KnownError{"no space left on device|disk quota exceeded|not enough space on the disk",
                "a disk is full", "free some space; `df -h` shows where."},
     KnownError{"address already in use|eaddrinuse|port is already allocated|only one usage of each "
@@ -51,19 +55,29 @@ constexpr std::array kKnownErrors{
         "the GPU's driver does not match its libraries",
         "reboot if the driver was updated; otherwise install a driver that fits the engine's "
         "CUDA."},
-    KnownError{"fallen off the bus|gpu is lost|devicelost|device_lost|device lost|no cuda-capable "
+    KnownError{"no kernel image is available|invalid device "
+               "function|hiperrornobinaryforgpu|tensilelibrary*for gpu arch|is not compatible with "
+               "the current pytorch installation",
+               "the engine was not built for this GPU",
+               "install a build for the GPU's architecture."},
+    KnownError{"fallen off the bus|gpu is lost|no cuda-capable "
                "device|no cuda gpus are available|no hip gpus are available|no rocm-capable "
                "device|unable to determine the device handle|uncorrectable ecc|gpu hang",
                "the GPU is lost or not visible",
                "check the kernel's log and the engine's access to the device; a lost GPU needs a "
                "reset or a reboot."},
+    KnownError{"devicelost|device_lost|device lost",
+               "the engine lost its GPU, as after a timeout of the driver",
+               "if it recurs, lower the batch size and check the kernel's log; reset the GPU only "
+               "if no start succeeds."},
     KnownError{
         "cuda out of memory|hip out of memory|xpu out of memory|cuda error: out of memory|hip "
         "error: out of memory|rocm error: out of memory|cuda failure*out of memory|cudamalloc "
         "failed: out of "
         "memory|outofdevicememory|out_of_device_memory|cuda_error_out_of_memory|cublas_status_"
         "alloc_failed|free memory on device*less than|no available memory for the cache blocks|to "
-        "allocate cuda0 buffer|to allocate rocm0 buffer|increase --mem-fraction-static",
+        "allocate cuda0 buffer|to allocate rocm0 buffer|increase "
+        "--mem-fraction-static|insufficient vram",
         kGpuMemoryCause, "free the GPU, or lower the model's size, context or batch."},
     KnownError{"larger than the available kv cache|that can be stored in kv cache",
                "the context does not fit into the memory for the cache",
@@ -74,6 +88,34 @@ constexpr std::array kKnownErrors{
         "memory|to allocate cpu buffer|cpu_buffer*failed to allocate|malloc: insufficient memory",
         "the host ran out of memory",
         "free some, raise the engine's limit, or lower the model's size or context."},
+    KnownError{"error while loading shared libraries|importerror: *cannot open shared "
+               "object|oserror: *cannot open shared object|importerror: *undefined symbol|symbol "
+               "lookup error|modulenotfounderror|version `glibc*not found",
+               "a library is missing or does not fit the engine",
+               "install it, or reinstall the engine with the libraries that it was built for."},
+    KnownError{"unknown model architecture|does not recognize this architecture|model "
+               "architectures*are not supported|unknown projector type|unknown pre-tokenizer "
+               "type|requires a newer version of ollama|not supported by your version of ollama",
+               "the engine does not know this kind of model",
+               "update the engine; the model may be newer than it."},
+    KnownError{"missing tensor '|wrong number of tensors|data is not within the file bounds|error "
+               "while deserializing header",
+               "the model's file is damaged or does not fit the engine",
+               "download the model again, or update the engine."},
+    KnownError{"corrupted compilation artifact|failed to get the hash of the compiled graph|error: "
+               "*torch_compile_cache|error: */torchinductor_|error: */.triton/cache",
+               "the compile cache may be damaged or out of date",
+               "remove it and start again: ~/.cache/vllm/torch_compile_cache, ~/.triton/cache or "
+               "/tmp/torchinductor_USER."},
+    KnownError{"illegal memory access|device-side assert triggered|unspecified launch failure|cuda "
+               "error: misaligned address|cuda error: an illegal instruction|launch timed out and "
+               "was terminated|cublas_status_execution_failed|memory access fault by gpu",
+               "a fatal GPU error has made the process unusable",
+               "only a restart helps. If it recurs, look for the request that causes it, and for "
+               "an Xid in the kernel's log."},
+    KnownError{"context size has been exceeded|failed to find free space in the kv cache",
+               "the running requests do not fit into the context together",
+               "raise --ctx-size, or lower --parallel."},
     KnownError{"nccl "
                "error|ncclsystemerror|ncclinternalerror|ncclremoteerror|ncclunhandledcudaerror|"
                "watchdog caught collective operation timeout",
