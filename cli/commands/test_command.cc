@@ -111,8 +111,8 @@ receivers: [{name: oncall, kind: webhook, url: "http://127.0.0.1:9"}])"});
   spec::Parsed served = spec::parse_tests(files);
   if (served.spec) return served;
   files.pop_back();  // the file may have its own `oncall`
-  served = spec::parse_tests(files);
-  return served.spec ? served : alone;
+  spec::Parsed own = spec::parse_tests(files);
+  return own.diagnostics.size() < served.diagnostics.size() ? own : served;
 }
 
 }  // namespace

@@ -184,6 +184,9 @@ Status check_own_spec(const Settings& settings) {
   expected.identity.model = "any";
   const spec::Parsed parsed =
       spec::parse(spec_files({expected}, settings), spec::Strictness::Apply);
+  for (const spec::Diagnostic& one : parsed.warnings) {
+    if (one.file == settings.file->name) std::fprintf(stderr, "%s\n", to_string(one).c_str());
+  }
   std::vector<std::string> lines;
   for (const spec::Diagnostic& one : parsed.diagnostics) {
     // Without a command, the services are named after their models.

@@ -13,6 +13,7 @@
 #include "spec/expressions.h"
 #include "spec/forms.h"
 #include "spec/parse.h"
+#include "spec/slips.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -31,13 +32,21 @@ void finish_schedule(Reader& reader, core::TriggerSpec& trigger) {
     reader.wrong(*reader.take("schedule"), "schedule", "'" + shown(written) + "' is not a schedule",
                  "`daily 04:00`, `weekly, sunday 04:00`, or `every 6h` from a minute to a week");
   }
+  if (period && reader.has("location")) {
+    reader.report().warn(
+        reader.take("location")->place, reader.path_of("location"),
+        "`every` counts in UTC and ignores `location`: remove it, or write `daily 04:00`");
+  }
   check_location(reader, trigger.location);
 }
 
 void finish_log(Section& section, Reader& reader, const core::TriggerSpec& trigger) {
   const Value& log = *reader.take("log");
-  if (!core::is_line_pattern(trigger.log))
+  if (core::is_line_pattern(trigger.log)) {
+    section.report.warn(log.place, reader.path_of("log"), slip_in_pattern(trigger.log));
+  } else {
     reader.wrong(log, "log", log.describe() + " is not a pattern", core::kLinePatternInWords);
+  }
   section.references.hosts.push_back({section.report.file, log.place, reader.path_of("log"),
                                       section.spec.playbooks.size(), "", trigger.file.empty()});
   section.run_values.push_back({core::kLogLine, core::ValueType::Text});
@@ -47,17 +56,23 @@ void finish_log(Section& section, Reader& reader, const core::TriggerSpec& trigg
 std::vector<core::ValueSpec> readings_for(const core::Spec& spec,
                                           const core::PlaybookSpec& playbook) {
   std::vector<core::ValueSpec> known = core::derived_readings();
-  for (const core::ServiceSpec& service : spec.services) {
-    if (!is_for_service(playbook, service.name)) continue;
-    for (const core::ProbeSpec& probe : core::with_host_probes(service)) {
+  const auto add = [&](const std::vector<core::ProbeSpec>& probes) {
+    for (const core::ProbeSpec& probe : probes) {
       const auto kind = std::ranges::find(probe_kinds(), probe.kind, &core::KindSpec::name);
       if (kind == probe_kinds().end()) continue;
       const std::string prefix = core::as_identifier(probe.name) + ".";
       known.push_back({prefix + "result", core::ValueType::Text});
       for (const core::ValueSpec& one : core::readings_of(*kind, probe.options))
-        known.push_back({prefix + one.name, one.type});
+        known.push_back({prefix + one.name, one.type, "", one.measure});
     }
+  };
+  for (const core::ServiceSpec& service : spec.services) {
+    if (is_for_service(playbook, service.name)) add(core::with_host_probes(service));
   }
+  if (!spec.services.empty()) return known;
+  // Without a service, those of the usual probes.
+  add(builtin_engines().at("vllm").probes);
+  add(core::default_host_probes());
   return known;
 }
 
@@ -100,19 +115,23 @@ void finish_trigger(Section& section, Reader& playbook, core::TriggerSpec& trigg
 }
 
 void check_readings(const core::Spec& spec, const std::vector<PlacedPlaybook>& placed,
-                    std::vector<Diagnostic>& diagnostics) {
+                    std::vector<Diagnostic>& diagnostics, std::vector<Diagnostic>& warnings) {
   std::size_t events = 0;
   for (std::size_t i = 0; i < spec.playbooks.size(); ++i) {
     const core::PlaybookSpec& playbook = spec.playbooks[i];
-    Report report{placed[i].file, Strictness::Apply, diagnostics};
+    Report report{placed[i].file, Strictness::Apply, diagnostics, &warnings};
     if (is_event(playbook.trigger.verdict) && ++events == core::kEventPlaybooksMax + 1) {
-      report.add(placed[i].place, placed[i].path,
-                 "more than " + std::to_string(core::kEventPlaybooksMax) +
-                     " playbooks have a trigger that is no verdict");
+      return report.add(placed[i].place, placed[i].path,
+                        "more than " + std::to_string(core::kEventPlaybooksMax) +
+                            " playbooks have a trigger that is no verdict");
     }
     if (playbook.trigger.verdict != Trigger::When) continue;
-    // Without a service, only the syntax can be checked.
-    if (spec.services.empty() && core::Expression::read(playbook.trigger.when)) continue;
+    // Without a service, only the syntax and the units can be checked.
+    if (spec.services.empty() && core::Expression::read(playbook.trigger.when)) {
+      warn_of_units(report, placed[i].path + ".trigger.when", placed[i].when,
+                    readings_for(spec, playbook));
+      continue;
+    }
     check_condition(report, placed[i].path + ".trigger.when", placed[i].when,
                     readings_for(spec, playbook));
   }

@@ -10,6 +10,6 @@ void finish_trigger(Section& section, Reader& playbook, core::TriggerSpec& trigg
 
 /// Checks each `when` against the readings of its services' probes, once all files are read.
 void check_readings(const core::Spec& spec, const std::vector<PlacedPlaybook>& placed,
-                    std::vector<Diagnostic>& diagnostics);
+                    std::vector<Diagnostic>& diagnostics, std::vector<Diagnostic>& warnings);
 
 }  // namespace fettle::spec

@@ -5,6 +5,7 @@
 #include "core/model/expression.h"
 #include "core/model/template.h"
 #include "spec/causes.h"
+#include "spec/slips.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -31,6 +32,14 @@ void tell(Report& report, const std::string& path, const Value& text, const core
 
 }  // namespace
 
+void warn_of_units(Report& report, const std::string& path, const Value& text, const Known& known) {
+  const CanonicalCondition condition(text.text);
+  const auto read = core::Expression::read(condition.text());
+  if (!read) return;
+  for (const core::Misread& slip : slips_in_units(*read, known))
+    report.warn(text.place_of(condition.written_offset(slip.at)), path, slip.what);
+}
+
 void check_condition(Report& report, const std::string& path, const Value& text,
                      const Known& known) {
   const CanonicalCondition condition(text.text);
@@ -41,6 +50,7 @@ void check_condition(Report& report, const std::string& path, const Value& text,
     wrong.at = condition.written_offset(wrong.at);
     return tell(report, path, text, wrong, known);
   }
+  warn_of_units(report, path, text, known);
   if (*type == core::ValueType::Flag) return;
   const std::string what = "this is " + std::string(to_string(*type)) + ", not a condition";
   tell(report, path, text, {0, what, "such as a == b", ""}, known);
@@ -50,6 +60,7 @@ void check_template(Report& report, const std::string& path, const Value& text,
                     const Known& known) {
   if (const auto wrong = core::misread_in(text.text, known))
     tell(report, path, text, *wrong, known);
+  report.warn(text.place, path, slip_in_template(text.text, known));
 }
 
 }  // namespace fettle::spec

@@ -14,6 +14,8 @@ using Known = std::vector<core::ValueSpec>;
 /// Reports a text at `path` that is no condition over these names.
 void check_condition(Report& report, const std::string& path, const Value& text,
                      const Known& known);
+/// The part of that check which needs only some of the names.
+void warn_of_units(Report& report, const std::string& path, const Value& text, const Known& known);
 /// Reports a text in which `${…}` is wrong.
 void check_template(Report& report, const std::string& path, const Value& text, const Known& known);
 

@@ -1,8 +1,10 @@
 #include "spec/keys.h"
 
 #include "core/model/expression.h"
+#include "core/model/line_pattern.h"
 #include "spec/forms.h"
 #include "spec/list_items.h"
+#include "spec/slips.h"
 
 namespace fettle::spec {
 namespace {
@@ -46,6 +48,10 @@ void note_uses(Section& section, Reader& reader, const core::OptionSpec& spec, c
   const Value* value = reader.take(spec.name);
   const std::string path = reader.path_of(spec.name);
   if (spec.gate != 0) section.spec.gates[spec.name] = spec.gate;
+  for (const Value::Entry& entry : value->map) {
+    if (spec.map_of == core::MapOf::Patterns && core::is_line_pattern(entry.key))
+      section.report.warn(entry.place, path, slip_in_pattern(entry.key));
+  }
   if (spec.checked_later) return;
   if (spec.list && spec.type != OptionType::Argv) {
     for (const ListItem& item : items_of(spec, *value)) {

@@ -249,7 +249,7 @@ Parsed parse_all(std::vector<core::SourceFile> files, Strictness strictness, Tes
   if (parsed.diagnostics.empty()) {
     core::declare(spec, action_kinds());
     check_playbooks(spec, references.playbooks, parsed.diagnostics);
-    check_readings(spec, references.playbooks, parsed.diagnostics);
+    check_readings(spec, references.playbooks, parsed.diagnostics, parsed.warnings);
     if (parsed.diagnostics.empty()) warn_of_playbooks(spec, references.playbooks, parsed.warnings);
   }
   std::vector<std::string> file_names;

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "core/model/expression.h"
 #include "core/model/host_report.h"
-#include "core/model/line_pattern.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/spec_keys.h"
 #include "spec/text.h"
@@ -89,36 +88,26 @@ std::string trap_of(const core::PlaybookSpec& playbook, const core::ServiceSpec&
                               : "keeps the built-in restart away even if it fails";
 }
 
-bool has_foreign_template(const core::StepSpec& step) {
-  const std::string input = encode(step.input);
-  return core::line_matches("{{ node.|{{node.|{{ .node|{{ service.|{{ incident.|{{ steps.", input);
-}
-
 void warn_of(const core::Spec& spec, const core::PlaybookSpec& playbook,
              const PlacedPlaybook& placed, Report& report) {
-  const auto warn = [&](Place at, const std::string& path, const std::string& what) {
-    if (!what.empty()) report.warn(at, path, what);
-  };
   for (const std::string& condition : playbook.conditions) {
     std::string doubt = doubt_of(spec, playbook, condition);
     if (doubt.empty() && contradicts_trigger(playbook, condition))
       doubt = "`" + condition + "` cannot hold with this trigger";
-    warn(placed.place, placed.path + ".conditions", doubt);
+    report.warn(placed.place, placed.path + ".conditions", doubt);
   }
   for (std::size_t i = 0; i < playbook.steps.size(); ++i) {
     const auto& [place, path] = placed.steps[i];
-    warn(place, path + ".if", doubt_of(spec, playbook, playbook.steps[i].when));
-    if (has_foreign_template(playbook.steps[i]))
-      warn(place, path, "`{{ … }}` stays as it is: write `${node.name}`");
+    report.warn(place, path + ".if", doubt_of(spec, playbook, playbook.steps[i].when));
   }
   for (const core::ServiceSpec& service : spec.services) {
     const std::string trap = placed.chose_cooperation || !is_for_service(playbook, service.name)
                                  ? ""
                                  : trap_of(playbook, service);
     if (!trap.empty())
-      return warn(placed.place, placed.path,
-                  "with `version: 1`, this playbook " + trap +
-                      ": write `version: 2`, or `cooperative: false` to keep that");
+      return report.warn(placed.place, placed.path,
+                         "with `version: 1`, this playbook " + trap +
+                             ": write `version: 2`, or `cooperative: false` to keep that");
   }
 }
 

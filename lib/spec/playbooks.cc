@@ -165,7 +165,9 @@ void parse_playbook(Section& section, const Value& item, const std::string& path
       playbook.cooperative || reader.has("cooperative");
   std::set<std::string> step_ids;
   reader.each("steps", [&](const Value& step, const std::string& at) {
-    parse_step(section, playbook, step_ids, step, at);
+    // Each step can name the outputs of all earlier ones, so the work for too many would be
+    // quadratic.
+    if (playbook.steps.size() <= core::kStepsMax) parse_step(section, playbook, step_ids, step, at);
   });
   if (playbook.steps.size() > core::kStepsMax) {
     section.report.add(item.place, path + ".steps",

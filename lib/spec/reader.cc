@@ -40,7 +40,13 @@ void Report::add(Place at, std::string path, std::string message, std::string ex
 }
 
 void Report::warn(Place at, std::string path, const std::string& message) const {
-  if (warnings == nullptr || warnings->size() >= kDiagnosticsMax) return;
+  if (warnings == nullptr || warnings->size() >= kDiagnosticsMax || message.empty()) return;
+  // Common keys are read again for each service, under the name of its file.
+  const auto is_same = [&](const Diagnostic& one) {
+    return one.line == at.line && one.column == at.column && one.message.ends_with(message) &&
+           (one.file == file || path.ends_with("]." + one.path));
+  };
+  if (std::ranges::any_of(*warnings, is_same)) return;
   warnings->push_back({file, at.line, at.column, std::move(path), "warning: " + message, "", ""});
 }
 

@@ -29,7 +29,8 @@ struct Report {
   bool full() const { return diagnostics.size() >= kDiagnosticsMax; }
   void add(Place at, std::string path, std::string message, std::string expected = "",
            std::string did_you_mean = "");
-  /// Something that is accepted, but should be changed.
+  /// Something that is accepted, but should be changed. An empty message, or one that this place
+  /// has already, is dropped.
   void warn(Place at, std::string path, const std::string& message) const;
   /// A key or word of a later version: an error under Apply, nothing under Syntax.
   void later(Place at, std::string path);

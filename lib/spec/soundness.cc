@@ -57,6 +57,7 @@ class Checker {
 
   /// The probes that start it are probes of a service that it takes.
   void check_trigger() {
+    if (playbook_.trigger.probes.empty()) return;
     std::set<std::string> known;
     for (const ServiceSpec& service : spec_.services) {
       if (!is_for_service(playbook_, service.name)) continue;
@@ -303,12 +304,18 @@ const ServiceSpec* service_of(const core::Spec& spec, const std::string& node) {
 
 void check_playbooks(const core::Spec& spec, const std::vector<PlacedPlaybook>& placed,
                      std::vector<Diagnostic>& diagnostics) {
-  for (std::size_t i = 0; i < spec.playbooks.size(); ++i) {
+  const auto stops_named_node = [](const StepSpec& step) {
+    return step.declared.means.lowers && !step.node.empty();
+  };
+  std::vector<std::size_t> stoppers;  // only these can set each other off
+  for (std::size_t i = 0; i < spec.playbooks.size() && diagnostics.size() < kDiagnosticsMax; ++i) {
     Checker(spec, spec.playbooks[i], placed[i], diagnostics).check();
+    if (std::ranges::none_of(spec.playbooks[i].steps, stops_named_node)) continue;
     check_circle(spec, spec.playbooks[i], placed[i], diagnostics);
-    for (std::size_t before = 0; before < i; ++before) {
+    for (const std::size_t before : stoppers) {
       check_pair(spec, spec.playbooks[before], spec.playbooks[i], placed[i], diagnostics);
     }
+    stoppers.push_back(i);
   }
 }
 

@@ -19,6 +19,24 @@ constexpr std::size_t kDepthMax = 32;
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_'; }
 
+/// How to write `number` with the unit that `rest` begins with. Empty: that is no known unit.
+std::string right_spelling(const std::string& number, std::string_view rest) {
+  const std::string unit =
+      lower_case(std::string(rest.substr(0, rest.find_first_of(" \n&|),]<>=!"))));
+  if (unit == "%" || unit == "percent")
+    return number + " alone for a reading in percent, or else a share from 0 to 1";
+  if (unit == "c" || unit.starts_with("°") || unit == "f")
+    return "the number alone, in degrees Celsius";
+  if (unit == "b" || unit == "bytes") return number + " alone, which is in bytes";
+  for (const std::string prefix : {"K", "M", "G", "T"}) {
+    for (const char* end : {"", "b", "i", "ib"}) {
+      if (unit == lower_case(prefix) + end)
+        return number + prefix + "iB or " + number + prefix + "B";
+    }
+  }
+  return "";
+}
+
 /// Reads from the weakest binding to the strongest: || && comparison ! value. The first thing that
 /// is wrong ends it.
 class Parser {
@@ -192,6 +210,9 @@ class Parser {
     for (const auto& [suffix, bytes] : kSizes) {
       if (take(suffix)) return number * bytes;
     }
+    const std::string spelling =
+        right_spelling(std::string(text_.substr(begin, end - begin)), text_.substr(at_));
+    if (!spelling.empty()) wrong(begin, "this unit is not known", spelling);
     if (end < text_.size() && is_letter(text_[end])) {
       wrong(begin, "letters behind a number", "a duration is written duration(\"5s\")");
     }

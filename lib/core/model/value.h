@@ -29,11 +29,15 @@ std::string to_string(const Value& value);
 
 using Values = std::map<std::string, Value>;
 
+/// The unit of a number, which also gives its range. A Share is from 0 to 1.
+enum class Measure : std::uint8_t { Unknown, Count, Bytes, Share, Percent, Celsius, Cores };
+
 /// What can be named, as its table declares it.
 struct ValueSpec {
   std::string name;
   ValueType type = ValueType::Text;
   std::string doc;  // one line for the reference
+  Measure measure = Measure::Unknown;
 };
 
 /// The value of a name; nothing if it has none now.
