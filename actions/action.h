@@ -13,6 +13,7 @@
 #include "core/act/executor.h"
 #include "core/model/allow.h"
 #include "core/model/kind.h"
+#include "core/model/runner_order.h"
 #include "core/model/task.h"
 #include "directors/held.h"
 #include "directors/shared.h"
@@ -40,6 +41,8 @@ struct ActionContext {
   /// Hears of each order to a director; may be empty.
   std::function<void(const directors::DirectorKey&, const directors::ServerChange&)> on_change{};
   GpuResets gpu_resets{};
+  /// As probes::replace_runner(). If it is empty, the node is restarted instead.
+  std::function<std::shared_ptr<void>(core::RunnerOrder, core::RunnerOrder::Done)> replace_runner{};
 };
 
 class Action {

@@ -71,6 +71,12 @@ class CommandRuntime final : public Runtime {
     });
   }
 
+  void follow(const std::string& /*position*/, Done<io::LogReader> done) override {
+    soon_.start(core::Duration{0}, [done = std::move(done)] {
+      done(fail(Code::Refused, "a `restart_command` has no log"));
+    });
+  }
+
   void commands(Done<UnitCommands> done) override {
     soon_.start(core::Duration{0}, [done = std::move(done)] { done(no_drill_commands()); });
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actions/container_facts.h"
+#include "actions/container_log.h"
 #include "actions/runtime.h"
 #include "io/clients/container_api.h"
 #include "io/loop/one_answer.h"
@@ -135,6 +136,13 @@ class ContainerRuntime final : public Runtime {
     return own;
   }
 
+  void follow(const std::string& position, Done<io::LogReader> done) override {
+    read_.inspect([this, position, done = std::move(done)](const Result<io::Container>& found) {
+      if (!found) return done(std::unexpected(found.error()));
+      follow_log(ContainerLog(position, found->started), done);
+    });
+  }
+
   void commands(Done<UnitCommands> done) override {
     commands_.begin(kReadWithin, std::move(done), host_is_busy);
     read_.inspect([this](const Result<io::Container>& found) {
@@ -164,6 +172,16 @@ class ContainerRuntime final : public Runtime {
                 // Some logging drivers cannot be read back.
                 read_processes(container, log ? *log : std::vector{"no log: " + log.error().what});
               });
+  }
+
+  void follow_log(ContainerLog log, const Done<io::LogReader>& done) {
+    read_.stamped_log(
+        log.lines(), log.since(), [this, log, done](const Result<std::string>& body) mutable {
+          if (body) return done(io::LogReader(std::bind_front(&ContainerLog::read, log, *body)));
+          if (body.error().code == Code::Corrupt && log.ask_for_less())
+            return follow_log(log, done);
+          done(std::unexpected(body.error()));
+        });
   }
 
   void read_processes(const io::Container& container, const std::vector<std::string>& log) {

@@ -103,6 +103,7 @@ Result<io::ProcessCommand> command_for(const RunProgram& request) {
       request.user.empty() && request.unprivileged && geteuid() == 0 ? "nobody" : request.user;
   const auto user = io::find_account(name.empty() ? std::to_string(geteuid()) : name);
   io::ProcessCommand command{request.argv, request.environment};
+  command.tells_streams_apart = request.tells_streams_apart;
   if (!name.empty()) {
     FETTLE_CHECK(io::account_to_run({name, request.argv}));
     if (user && user->uid != geteuid()) command.identity = io::identity_of(*user);
@@ -157,6 +158,7 @@ class Program final : public Door::Visit {
     if (request_.returns_output && end.how == io::ProcessEnd::How::Exited) {
       result.output[core::kOutputText] = shown_output(end.output);
       result.output[core::kOutputCode] = std::int64_t{end.value};
+      if (end.only_stderr) result.output[core::kOnlyStderr] = true;
     }
     if (end.left_children)
       result.text +=
@@ -224,6 +226,11 @@ std::unique_ptr<Door::Visit> Door::begin(ExplainUnit request, Done done) {
 std::unique_ptr<Door::Visit> Door::begin(const BreakNode& request, Done done) {
   return break_node(loop_, processes_, allow_, runtime_of(request.order.unit), request,
                     std::move(done));
+}
+
+std::unique_ptr<Door::Visit> Door::begin(const EndChild& request, Done done) {
+  return end_child(loop_, allow_, runtime_of(request.unit, request.address), request,
+                   std::move(done));
 }
 
 }  // namespace fettle::actions

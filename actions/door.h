@@ -51,7 +51,14 @@ struct BreakNode {
   bool follows_container = false;  // only the port of `order.address` counts
   core::Duration within{0};
 };
-using Request = std::variant<RunProgram, OrderUnit, ExplainUnit, BreakNode>;
+/// Kills one process of a unit or container on the allow-list, but never its main process.
+struct EndChild {
+  std::string unit;
+  std::optional<core::Address> address;  // of its node
+  pid_t pid = 0;
+  core::Duration within{0};
+};
+using Request = std::variant<RunProgram, OrderUnit, ExplainUnit, BreakNode, EndChild>;
 
 class Door {
  public:
@@ -85,6 +92,7 @@ class Door {
   std::unique_ptr<Visit> begin(OrderUnit request, Done done);
   std::unique_ptr<Visit> begin(ExplainUnit request, Done done);
   std::unique_ptr<Visit> begin(const BreakNode& request, Done done);
+  std::unique_ptr<Visit> begin(const EndChild& request, Done done);
 
   io::Loop& loop_;
   io::Worker& files_;

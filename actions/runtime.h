@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "core/act/unit_work.h"
 #include "io/clients/container_answers.h"
+#include "io/host/log_lines.h"
 #include "io/host/process.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/loop.h"
@@ -52,6 +53,8 @@ class Runtime {
   virtual void ask(core::UnitWork::Ask what, const core::UnitOrder& order) = 0;
   /// Its processes, and the end of its log. One call at a time.
   virtual void read(LogTail tail, Done<UnitReading> done) = 0;
+  /// Its log after `position`, or else from the start of its newest process. Not beside read().
+  virtual void follow(const std::string& position, Done<io::LogReader> done) = 0;
   /// Why it cannot be reached at `host`, by the state that watch() reported last. Empty: it may be.
   [[nodiscard]] virtual std::string why_not_at(const std::string& /*host*/) const { return ""; }
   /// Where this host reaches a container, by that state too. Empty: it does not run.

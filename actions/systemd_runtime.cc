@@ -39,7 +39,8 @@ class SystemdRuntime final : public Runtime {
         name_(std::move(name)),
         journal_(loop),
         reading_(loop),
-        commands_(loop) {}
+        commands_(loop),
+        soon_(loop) {}
 
   void watch(Done<core::UnitFacts> report) override {
     report_ = std::move(report);
@@ -73,6 +74,12 @@ class SystemdRuntime final : public Runtime {
     reading_.answer_from(files_, loop_, work, host_is_busy());
   }
 
+  void follow(const std::string& position, Done<io::LogReader> done) override {
+    soon_.start(core::Duration{0}, [this, position, done = std::move(done)] {
+      done(io::LogReader(std::bind_front(io::follow_journal, name_, position)));
+    });
+  }
+
   void commands(Done<UnitCommands> done) override {
     commands_.begin(kReadWithin, std::move(done), host_is_busy);
     commands_.answer_from(
@@ -99,6 +106,7 @@ class SystemdRuntime final : public Runtime {
   io::OneAnswer<Result<core::UnitFacts>> journal_;
   io::OneAnswer<Result<UnitReading>> reading_;
   io::OneAnswer<Result<UnitCommands>> commands_;
+  io::Timer soon_;
   bool asked_ = false;
 };
 

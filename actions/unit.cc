@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actions/action.h"
+#include "core/act/confidences.h"
 #include "core/model/spec_keys.h"
 #include "core/model/unit_name.h"
 #include "io/loop/timer.h"
@@ -66,6 +67,8 @@ class UnitAction final : public Action {
 
   void start(const core::Task& task, core::Duration within, Done done) override {
     const core::Time end = io::Loop::now() + within;
+    if (core::flag_option(task.input, core::kOnlyRunner) && context_.replace_runner)
+      return replace_runner(task.input, end, std::move(done));
     core::UnitOrder order{.what = what_of(what_, task.input),
                           .unit = core::text_option(task.input, "unit"),
                           .kill_after = span_option(task.input, "kill_after"),
@@ -122,6 +125,23 @@ class UnitAction final : public Action {
   }
 
  private:
+  void replace_runner(const core::Options& input, core::Time end, Done done) {
+    const auto end_process = [this, input, end](pid_t pid, Done ended) {
+      const EndChild request{core::text_option(input, "unit"),
+                             core::parse_address(core::text_option(input, "node_address")), pid,
+                             end - io::Loop::now()};
+      visit_ = context_.door.ask(request, std::move(ended));
+    };
+    const auto report = [done = std::move(done)](core::TaskResult result) {
+      result.text = core::without_confidences(result.text);  // it may quote the engine
+      done(std::move(result));
+    };
+    runner_ = context_.replace_runner(
+        {core::text_option(input, "service"), core::text_option(input, "node"),
+         end - io::Loop::now(), end_process},
+        report);
+  }
+
   void tell(core::Finding finding, std::string text) {
     const Found found = std::exchange(found_, nullptr);
     if (found) found(finding, {core::TaskState::Done, std::move(text), {}});
@@ -132,6 +152,7 @@ class UnitAction final : public Action {
   Addressed address_;
   std::unique_ptr<Door::Visit> visit_;
   std::unique_ptr<Runtime> runtime_;
+  std::shared_ptr<void> runner_;
   io::Timer late_;
   Found found_;
 };

@@ -19,6 +19,9 @@ std::unique_ptr<Door::Visit> break_node(io::Loop& loop, io::Processes& processes
                                         const core::AllowList& allow,
                                         std::unique_ptr<Runtime> runtime, const BreakNode& request,
                                         Door::Done done);
+std::unique_ptr<Door::Visit> end_child(io::Loop& loop, const core::AllowList& allow,
+                                       std::unique_ptr<Runtime> runtime, const EndChild& request,
+                                       Door::Done done);
 
 /// Why this host does not let anybody act on the unit; empty: it does.
 std::string why_not_unit(const core::AllowList& allow, const std::string& unit);

@@ -4,6 +4,7 @@
 
 #include "actions/runtime.h"
 #include "io/host/engine_link.h"
+#include "io/host/log_spool.h"
 #include "io/host/proc_files.h"
 #include "io/loop/one_answer.h"
 
@@ -38,6 +39,19 @@ class UpRuntime final : public Runtime {
         return UnitReading{io::look_at(io::processes_below(io::parent_of(main))), log, "", started};
       };
       reading_.answer_from(files_, loop_, work, host_is_busy());
+    };
+    reader_.emplace(loop_, io::EngineLink::inherited_socket(), take);
+  }
+
+  void follow(const std::string& position, Done<io::LogReader> done) override {
+    const auto take = [this, position,
+                       done = std::move(done)](const Result<core::UnitFacts>& facts) {
+      if (!facts) return done(std::unexpected(facts.error()));
+      const io::EngineState& state = reader_->state();
+      const io::LogReader lines =
+          std::bind_front(io::read_spool, state.spool, position, state.started);
+      reader_.reset();
+      done(lines);
     };
     reader_.emplace(loop_, io::EngineLink::inherited_socket(), take);
   }

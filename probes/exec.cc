@@ -1,10 +1,12 @@
 // A script probe. As for Nagios plugins, exit code 0 passes, 1 warns, and 2 fails. Any other end,
-// also a timeout, says nothing of the node. With a `pass` condition, that alone decides.
+// also a timeout, says nothing of the node. Nor does a 2 with output only on stderr, which is how a
+// shell, Python or grep reports an error of its own. With a `pass` condition, that alone decides.
 #include <charconv>
 #include <cmath>
 #include <utility>
 
 #include "base/text.h"
+#include "core/model/look_rules.h"
 #include "core/model/template.h"
 #include "core/model/urls.h"
 #include "io/loop/one_answer.h"
@@ -29,6 +31,7 @@ class ExecProbe final : public Probe {
       : host_(context.host),
         name_(spec.name),
         has_pass_(!spec.pass.empty()),
+        rules_(spec),
         answer_(context.loop) {
     const core::Values node{{"node.name", target.node},
                             {"node.address", to_string(target.address)},
@@ -42,7 +45,8 @@ class ExecProbe final : public Probe {
                 .returns_output = true,
                 .user = core::text_option(spec.options, "user"),
                 .variables = core::texts_option(spec.options, "env"),
-                .unprivileged = true};
+                .unprivileged = true,
+                .tells_streams_apart = !has_pass_ && spec.affects != core::Affects::None};
     for (std::string& word : program_.argv) fill_in(word);
     for (auto& [name, value] : program_.variables) fill_in(value);
   }
@@ -68,9 +72,15 @@ class ExecProbe final : public Probe {
   /// The first output of a fault stands for the later ones, so that changing figures cause no new
   /// reports.
   void add_complaint(Look& look) {
-    if (std::exchange(outcome_, look.outcome) != look.outcome)
-      complaint_ = "its probe `" + name_ + "` ended with " + core::without_secrets(look.detail);
-    if (look.outcome == core::Outcome::Warned || look.outcome == core::Outcome::BadBody)
+    const core::Sample sample{
+        .outcome = look.outcome, .latency = look.latency, .readings = look.readings};
+    const core::Outcome ruled = rules_.outcome(sample);
+    if (std::exchange(outcome_, ruled) != ruled) {
+      const std::string why = rules_.why(sample, ruled);
+      complaint_ = "its probe `" + name_ + "` ended with " +
+                   core::without_secrets(look.detail + (why.empty() ? "" : " (" + why + ")"));
+    }
+    if (ruled == core::Outcome::Warned || ruled == core::Outcome::BadBody)
       look.host.text = complaint_;
   }
 
@@ -80,6 +90,8 @@ class ExecProbe final : public Probe {
     Look look{.detail = shortened(result.text, kDetailBytesMax)};
     const std::int64_t code = core::integer_option(result.output, core::kOutputCode, -1);
     if (code < 0) return look;
+    if (code == 2 && core::flag_option(result.output, core::kOnlyStderr))
+      return {core::Outcome::Nothing, look.detail};
     const std::string text = core::text_option(result.output, core::kOutputText);
     if (has_pass_ || code < std::ssize(kByCode))
       look.outcome = kByCode.at(has_pass_ ? 0 : std::size_t(code));
@@ -93,6 +105,7 @@ class ExecProbe final : public Probe {
   core::Outcome outcome_ = core::Outcome::Pass;
   std::string complaint_;
   bool has_pass_;
+  core::LookRules rules_;
   core::RunProgram program_;
   io::OneAnswer<Look> answer_;
   std::shared_ptr<void> run_;

@@ -115,6 +115,7 @@ class ProcessProbe final : public Probe {
       starts_.begin_anew();
       samples_.clear();
       flags_.reset();
+      node_.record().runners.forget_missing();
     }
     const auto has_ended = [](const auto& part) { return part->state().ended.has_value(); };
     const bool no_successor = stopped_ && std::ranges::any_of(processes_->parts(), has_ended);
@@ -290,7 +291,12 @@ class ProcessProbe final : public Probe {
     if (last_.at != core::Time{} && io::Loop::now() - last_.at > kProcHangsAfter) {
       return {Outcome::CannotProbe, "reading its processes in /proc hangs"};
     }
+    const core::RunnerWatch& runners = node_.record().runners;
+    if (const std::string model = runners.missing_model(io::Loop::now()); !model.empty())
+      return process_fault(Outcome::NoProgress,
+                           "the runner of " + model + " hung, and no new one serves yet");
     Look look{.outcome = Outcome::Pass};
+    look.step.one_runner = runners.suspect().has_value();
     look.readings = {{"processes", static_cast<double>(processes_->pids().size())},
                      {"memory", static_cast<double>(last_.anonymous_bytes + last_.mapped_bytes)},
                      {"anonymous_memory", static_cast<double>(last_.anonymous_bytes)},

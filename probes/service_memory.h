@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "core/detect/activity/runner_watch.h"
 #include "core/detect/cpu_fallback.h"
 #include "core/detect/footprint/inference_policy.h"
 #include "core/model/request_kind.h"
@@ -19,6 +20,8 @@
 #include "probes/corrupted_requests.h"
 
 namespace fettle::probes {
+
+struct Target;
 
 /// Of one model at one node.
 struct ModelRecord {
@@ -84,6 +87,8 @@ struct NodeRecord {
   /// By its metrics, the engine has served a longer prompt than this. Nothing: they do not tell.
   std::optional<std::int64_t> prompt_tokens;
   CorruptedRequests corrupted;
+  core::RunnerWatch runners;
+  std::shared_ptr<const Target> target;  // set once its runners were read
 };
 
 class ServiceMemory {

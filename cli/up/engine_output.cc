@@ -34,14 +34,6 @@ void write_whole(int to, std::string_view bytes) {
   }
 }
 
-/// Without sequences such as `ESC [ 1;31 m`.
-std::string without_colours(std::string line) {
-  for (auto at = line.find("\x1b["); at != std::string::npos; at = line.find("\x1b[", at)) {
-    line.erase(at, std::min(line.find_first_not_of("0123456789;?", at + 2), line.size()) + 1 - at);
-  }
-  return line;
-}
-
 }  // namespace
 
 Status EngineOutput::open() {
@@ -64,29 +56,40 @@ void EngineOutput::drain() {
   for (Stream& stream : streams_) {
     for (int i = 0; i < kReadsMax && read_from(stream); ++i) {
     }
-    end_line(stream);
+    take(stream, "\n");
   }
 }
 
 bool EngineOutput::read_from(Stream& stream) {
-  constexpr std::size_t kReadBytes = 16384, kLineBytesMax = 1024;
+  constexpr std::size_t kReadBytes = 16384;
   std::array<char, kReadBytes> buffer{};
   const ssize_t count = read(stream.own_end->fd(), buffer.data(), buffer.size());
   if (count <= 0) return false;
   std::string bytes(buffer.data(), static_cast<std::size_t>(count));
-  for (const char c : bytes) {
-    const bool overwrites = std::exchange(stream.overwrites, c == '\r');
-    if (c == '\n') end_line(stream);
-    if (c == '\n' || c == '\r') continue;
-    if (overwrites) stream.line.clear();
-    if (stream.line.size() < kLineBytesMax) stream.line += c;
-  }
+  take(stream, bytes);
   pass_on(stream.number, std::move(bytes));
   return true;
 }
 
+void EngineOutput::take(Stream& stream, std::string_view bytes) {
+  constexpr std::size_t kEvidenceLineBytesMax = 1024;
+  const io::LineSplitter::Take keep = [&, now = io::Loop::wall_now()](const std::string& line) {
+    spool_.add(now, line);
+    if (!std::exchange(stream.is_cut, line.size() == io::LineSplitter::kLineBytesMax))
+      stream.line = line.substr(0, kEvidenceLineBytesMax);
+  };
+  while (!bytes.empty()) {
+    const std::string_view part = bytes.substr(0, std::min(bytes.find('\n'), bytes.size()) + 1);
+    stream.lines.add(part, keep);
+    if (part.ends_with('\n')) end_line(stream);
+    bytes.remove_prefix(part.size());
+  }
+  spool_.flush();
+}
+
 void EngineOutput::end_line(Stream& stream) {
-  std::string line = without_colours(std::exchange(stream.line, ""));
+  std::string line = std::exchange(stream.line, "");
+  stream.is_cut = false;
   if (line.empty()) return;
   log_bytes_ += log_.emplace_back(io::Loop::wall_now(), std::move(line)).text.size();
   while (log_bytes_ > io::EngineState::kLogBytesMax ||

@@ -1,5 +1,6 @@
 // EngineOutput: passes the engine's stdout and stderr on to this process's, and keeps the newest
-// lines as evidence. A terminal that is paused or gone loses output, and never blocks the engine.
+// lines as evidence and for triggers. A terminal that is paused or gone loses output, and never
+// blocks the engine.
 #pragma once
 
 #include <array>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "io/host/engine_link.h"
+#include "io/host/log_spool.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/worker.h"
 
@@ -32,22 +34,26 @@ class EngineOutput {
 
   [[nodiscard]] bool is_written() const { return unwritten_ == 0; }
   [[nodiscard]] std::vector<io::LoggedLine> log() const { return {log_.begin(), log_.end()}; }
+  [[nodiscard]] std::string spool() const { return spool_.path(); }
 
  private:
   struct Stream {
     int number = 0;  // of the descriptor, here and in the engine
     io::Descriptor engines_end;
     std::optional<io::Watched> own_end;
-    std::string line;
-    bool overwrites = false;  // a carriage return came last, as in a progress bar
+    io::LineSplitter lines;
+    std::string line;     // the newest; a progress bar's next state replaces it in the evidence
+    bool is_cut = false;  // more pieces of that line follow
   };
 
   bool read_from(Stream& stream);
+  void take(Stream& stream, std::string_view bytes);
   void end_line(Stream& stream);
   void pass_on(int to, std::string bytes);
 
   io::Loop& loop_;
   std::array<Stream, 2> streams_;
+  io::LogSpool spool_;
   std::deque<io::LoggedLine> log_;
   std::size_t log_bytes_ = 0;
   std::size_t unwritten_ = 0;

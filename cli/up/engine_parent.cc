@@ -227,7 +227,8 @@ class EngineParent {
   /// A client that does not read loses its connection, and so knows that it has missed a change.
   void report_to(const Client& client) {
     facts_.age = io::Loop::now() - began_;
-    const std::string message = io::to_message({facts_, output_.log(), client.orders, started_});
+    const std::string message =
+        io::to_message({facts_, output_.log(), client.orders, started_, output_.spool()});
     const int to = client.socket->fd();
     if (send(to, message.data(), message.size(), MSG_NOSIGNAL) < 0) shutdown(to, SHUT_RDWR);
   }

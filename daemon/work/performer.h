@@ -55,6 +55,9 @@ class Performer {
     context_.on_change = std::move(listener);
   }
   void use_gpu_reader(actions::GpuReader reader) { context_.gpu_resets.reader = std::move(reader); }
+  void replace_runners_by(decltype(actions::ActionContext::replace_runner) replace) {
+    context_.replace_runner = std::move(replace);
+  }
 
  private:
   void feed(core::executor::Event event);

@@ -6,8 +6,26 @@
 #include "core/model/playbook_traits.h"
 #include "core/model/unit_name.h"
 #include "core/repair/at_hand.h"
+#include "io/host/engine_link.h"
 
 namespace fettle::daemon {
+namespace {
+
+std::string logging_unit(const core::Watch& watch) {
+  return watch.parts.empty() ? "" : watch.parts.front().unit;
+}
+
+std::string missing_readings_text(const std::string& node, const std::string& playbook,
+                                  const std::string& readings) {
+  return "the `when` of the playbook `" + playbook + "` needs " + readings + ", for which " + node +
+         " has had no value. To do: correct it, or test for the value with has()";
+}
+
+/// Of one read, by playbook: the first matching line and the last. The first may be of a process
+/// that has ended.
+using LineMatches = std::map<std::string, std::pair<io::LoggedLine, io::LoggedLine>>;
+
+}  // namespace
 
 io::Worker& TriggerWatcher::thread() {
   if (!thread_) thread_ = std::make_unique<io::Worker>("fettle-triggers");
@@ -18,17 +36,28 @@ void TriggerWatcher::watch(const std::vector<core::Watch>& watches) {
   std::set<std::string> watched;
   zone_problems_->clear();
   for (const core::Watch& watch : watches) {
-    if (watch.triggers.empty()) continue;
+    if (watch.triggers.empty() &&
+        std::ranges::count(watch.probes, "exec", &core::ProbeSpec::kind) == 0)
+      continue;
     watched.insert(watch.node);
     Node& node = nodes_[watch.node];
+    if (logging_unit(node.watch) != logging_unit(watch)) node.logs.erase("");
+    if (encode(node.watch.triggers) != encode(watch.triggers)) node.readings_due = core::kNever;
     node.watch = watch;
+    node.scripts.watch(watch);
     node.judge.watch(watch.triggers);
     for (const auto& [path, log] : node.logs) log->patterns.clear();
     for (const auto& [playbook, one] : watch.triggers) {
       if (one.trigger.verdict == core::Trigger::Schedule) load_zone(one.trigger.location);
       if (one.trigger.verdict != core::Trigger::Log) continue;
-      const auto log = node.logs.try_emplace(one.trigger.file, std::make_shared<Log>()).first;
-      log->second->patterns[playbook] = lower_case(one.trigger.log);
+      const std::string& file = one.trigger.file;
+      std::shared_ptr<Log>& log = node.logs[file];
+      if (!log) {
+        log = std::make_shared<Log>();
+        log->name = watch.node + " " + (file.empty() ? logging_unit(watch) : file);
+        log->position = positions_.of(log->name);
+      }
+      log->patterns[playbook] = lower_case(one.trigger.log);
     }
     std::erase_if(node.logs, [](const auto& log) { return log.second->patterns.empty(); });
   }
@@ -60,17 +89,29 @@ void TriggerWatcher::load_zone(const std::string& location) {
 }
 
 void TriggerWatcher::probed(const core::Sample& sample) {
-  const auto node = nodes_.find(sample.node);
-  if (node == nodes_.end()) return;
-  const core::Watch& watch = node->second.watch;
+  constexpr core::Duration kReadingsWithin = std::chrono::minutes(1);
+  if (!nodes_.contains(sample.node)) return;
+  Node& node = nodes_.at(sample.node);
+  const core::Watch& watch = node.watch;
   const auto probe = std::ranges::find(watch.probes, sample.probe, &core::ProbeSpec::name);
-  if (probe != watch.probes.end())
-    node->second.judge.probed(sample,
-                              io::Loop::now() + (3 * watch.interval_of(*probe)) + probe->timeout);
+  if (probe == watch.probes.end()) return;
+  const core::Time now = io::Loop::now();
+  node.judge.probed(sample, now + (3 * watch.interval_of(*probe)) + probe->timeout);
+  if (probe->kind == "exec") node.scripts.probed(watch, *probe, sample);
+  // Many readings exist only once a model is loaded.
+  const bool shows_service =
+      watch.hangs.has_canary ? sample.canary : sample.from == core::From::Each;
+  const bool serves =
+      sample.host.start.served || (shows_service && sample.outcome == core::Outcome::Pass);
+  if (!serves || node.readings_due != core::kNever) return;
+  node.readings_due = now;
+  for (const core::ProbeSpec& one : watch.probes)
+    node.readings_due = std::max(node.readings_due, now + kReadingsWithin + watch.interval_of(one));
 }
 
 void TriggerWatcher::tick() {
   const core::Time now = io::Loop::now();
+  if (now >= save_at_) save_positions();
   for (auto& [name, node] : nodes_) {
     const core::OutageJudge* users = requests_.of(node.watch.service);
     node.judge.read("requests.", users == nullptr ? core::Values{} : users->requests_at(name, now),
@@ -82,17 +123,20 @@ void TriggerWatcher::tick() {
       if (path.empty()) {
         read_runtime(node, log);
       } else if (core::is_plain_path(path) && core::allows(allow_, "logs", path)) {
-        if (!log->file) log->file = std::make_shared<io::FollowedFile>(path);
-        match(node, log, io::Loop::wall_now(), std::bind_front(&io::FollowedFile::read, log->file));
+        const bool resumes = !log->file && !log->position.empty();
+        if (resumes && node.judge.started().ms == 0 && now < log->resumes_by) continue;
+        if (!log->file) log->file = std::make_shared<io::FollowedFile>(path, log->position);
+        match(node, log,
+              [file = log->file, started = node.judge.started()](const io::TakeLine& take) {
+                return file->read(take, started);
+              });
       }
     }
   }
 }
 
 void TriggerWatcher::read_runtime(Node& node, const std::shared_ptr<Log>& log) {
-  constexpr std::size_t kLinesMax = 10'000;
-  constexpr std::int64_t kWrittenWithinMs = 500;  // a line shows a little after its time stamp
-  const std::string unit = node.watch.parts.empty() ? "" : node.watch.parts.front().unit;
+  const std::string unit = logging_unit(node.watch);
   if (core::unit_kind(unit) == core::UnitKind::Command ||
       core::missing_entry(allow_, "units", unit)) {
     log->problem =
@@ -103,43 +147,59 @@ void TriggerWatcher::read_runtime(Node& node, const std::shared_ptr<Log>& log) {
   door_->use_container_socket(host_.settings().container_socket);
   log->is_read = true;
   log->runtime = door_->runtime_of(unit);
-  log->runtime->read({kLinesMax, log->since}, [this, &node, weak = std::weak_ptr(log),
-                                               now = io::Loop::wall_now()](const auto& reading) {
+  log->runtime->follow(log->position, [this, &node, weak = std::weak_ptr(log)](const auto& reader) {
+    // A runtime is silent while it starts a container, and a missing one has its own alert.
+    constexpr core::Duration kRespondsWithin = std::chrono::minutes(2);
     const auto held = weak.lock();
+    const core::Time now = io::Loop::now();
+    const bool fails = !reader && reader.error().code != Code::NotFound;
     held->is_read = false;
-    if (!reading) return;
-    // Lines around a start count for the old process, and the new one's are read again.
-    const bool has_started = reading->started > held->since;
-    const core::WallTime before = std::exchange(
-        held->since, has_started ? reading->started : core::WallTime{now.ms - kWrittenWithinMs});
-    node.judge.started(reading->started);
-    match(node, held, has_started ? before : now, [lines = reading->log](const auto& take) {
-      std::ranges::for_each(lines, take);
-      return Status{};
-    });
+    held->fails_since = fails ? std::min(held->fails_since, now) : core::kNever;
+    if (reader) return match(node, held, *reader);
+    if (held->fails_since <= now - kRespondsWithin && held->problem.empty())
+      held->problem = reader.error().what;
   });
 }
 
-void TriggerWatcher::match(Node& node, const std::shared_ptr<Log>& log, core::WallTime at,
-                           Lines lines) {
-  auto found = std::make_shared<core::Texts>();
-  auto status = std::make_shared<Status>();
-  const auto take = [found, patterns = log->patterns](const std::string& line) {
-    const std::string lower = lower_case(line);
+void TriggerWatcher::match(Node& node, const std::shared_ptr<Log>& log, io::LogReader reader) {
+  auto found = std::make_shared<LineMatches>();
+  auto read = std::make_shared<Result<io::LogRead>>();
+  const auto take = [found, patterns = log->patterns](core::WallTime at, const std::string& text) {
+    const std::string lower = lower_case(text);
     for (const auto& [playbook, pattern] : patterns) {
-      if (core::line_matches(pattern, lower)) found->emplace(playbook, line);
+      if (!core::line_matches(pattern, lower)) continue;
+      const io::LoggedLine line{at, text};
+      found->try_emplace(playbook, line, line).first->second.second = line;
     }
   };
+  const auto finish = [this, &node, found, read, weak = std::weak_ptr(log)] {
+    constexpr core::Duration kWarnsFor = std::chrono::minutes(10);
+    const auto held = weak.lock();
+    if (!held) return;
+    held->is_read = false;
+    held->problem = *read ? "" : read->error().what;
+    const io::LogRead end = read->value_or(io::LogRead{.position = held->position});
+    const bool is_first = std::exchange(held->position, end.position).empty();
+    if (end.skipped) held->warns_until = io::Loop::now() + kWarnsFor;
+    node.judge.started(end.started);
+    for (const auto& [playbook, lines] : *found) {
+      const io::LoggedLine& line =
+          lines.first.at < node.judge.started() ? lines.second : lines.first;
+      node.judge.matched(playbook, core::without_confidences(line.text), line.at);
+    }
+    if (!found->empty() || (is_first && !end.position.empty())) save_at_ = {};
+  };
   log->is_read = thread().submit(
-      host_.loop(), [status, take, lines = std::move(lines)] { *status = lines(take); },
-      [&node, found, status, at, weak = std::weak_ptr(log)] {
-        const auto held = weak.lock();
-        if (!held) return;
-        held->is_read = false;
-        held->problem = *status ? "" : status->error().what;
-        for (const auto& [playbook, line] : *found)
-          node.judge.matched(playbook, core::without_confidences(line), at);
-      });
+      host_.loop(), [read, take, reader = std::move(reader)] { *read = reader(take); }, finish);
+}
+
+void TriggerWatcher::save_positions() {
+  save_at_ = io::Loop::now() + kSaveEvery;
+  core::Texts positions;
+  for (const auto& [name, node] : nodes_) {
+    for (const auto& [path, log] : node.logs) positions[log->name] = log->position;
+  }
+  if (!positions.empty() || !positions_.empty()) positions_.save(positions, host_.loop(), thread());
 }
 
 core::Texts TriggerWatcher::problems() const {
@@ -148,10 +208,23 @@ core::Texts TriggerWatcher::problems() const {
     if (!problem.empty()) problems[core::kTriggerKey + location] = problem;
   }
   for (const auto& [name, node] : nodes_) {
+    // An agent's facts are bounded, and one mistake in the spec may show at each node.
+    constexpr std::size_t kProblemsMax = 12;
+    const auto add = [&](const std::string& what, const std::string& text) {
+      if (problems.size() < kProblemsMax) problems[(core::kTriggerKey + name).append(what)] = text;
+    };
     for (const auto& [path, log] : node.logs) {
       if (!log->problem.empty())
-        problems[core::kTriggerKey + name] =
-            "a playbook cannot follow the log of " + name + ": " + log->problem;
+        add("", "a playbook cannot follow the log of " + name + ": " + log->problem);
+      if (log->warns_until <= io::Loop::now()) continue;
+      add("/skipped", "lines of the log of " + name + " were skipped, so the playbook `" +
+                          log->patterns.begin()->first +
+                          "` may have missed one. To do: let the engine log less");
+    }
+    for (const auto& [probe, problem] : node.scripts.problems()) add("/probe/" + probe, problem);
+    if (io::Loop::now() < node.readings_due) continue;
+    for (const auto& [playbook, readings] : node.judge.missing_readings()) {
+      add("/when/" + playbook, missing_readings_text(name, playbook, readings));
     }
   }
   return problems;

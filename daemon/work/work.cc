@@ -16,6 +16,7 @@
 #include "daemon/work/test_alert.h"
 #include "io/loop/service.h"
 #include "probes/host/gpus.h"
+#include "probes/slots/replace_runner.h"
 #include "spec/parse.h"
 
 namespace fettle::daemon {
@@ -90,6 +91,8 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       telling_time_(loop) {
   host_.run_program = std::bind_front(&actions::Door::ask, &scripts_);
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
+  performer_.replace_runners_by(
+      std::bind_front(probes::replace_runner, std::ref(observer_.probe_context())));
   performer_.use_kept_events(
       [this](const std::string& id) { return host_.containers()->events_of(id); });
   performer_.use_gpu_reader(

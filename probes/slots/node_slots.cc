@@ -65,11 +65,19 @@ void NodeSlots::read_each(Result<Runners> runners, core::Duration timeout, Done 
   std::erase_if(readers_, [&](const auto& reader) {
     return !runners || !runners->contains(static_cast<pid_t>(reader.first));
   });
-  if (!runners || runners->empty()) return skip(std::move(done));
+  if (!runners || runners->empty()) {
+    // Before its processes are known, runners may be there unseen.
+    if (runners || node_.record().target) follow_runners({});
+    return skip(std::move(done));
+  }
+  std::vector<core::RunnerReading> found;
+  for (const auto& [pid, runner] : *runners) found.push_back({.pid = pid, .file = runner.file});
   awaited_ = runners->size();
   multimodal_ = false;
-  const auto one_is_read = [this, done = std::move(done)] {
-    if (--awaited_ == 0) done();
+  const auto one_is_read = [this, found, done = std::move(done)] {
+    if (--awaited_ > 0) return;
+    follow_runners(found);
+    done();
   };
   for (auto& [pid, runner] : *runners) {
     multimodal_ |= runner.multimodal;
@@ -78,6 +86,17 @@ void NodeSlots::read_each(Result<Runners> runners, core::Duration timeout, Done 
     readers_.try_emplace(std::uint64_t(pid), target, context_, "/slots", runner.batch_tokens)
         .first->second.read(timeout, one_is_read, std::move(runner.socket));
   }
+}
+
+void NodeSlots::follow_runners(std::vector<core::RunnerReading> runners) {
+  for (core::RunnerReading& runner : runners) {
+    const core::SlotProgress& slots = readers_.at(std::uint64_t(runner.pid)).progress();
+    runner.is_loaded = slots.is_known();
+    runner.is_busy = slots.running() > 0;
+    runner.moved_at = slots.moved_at();
+  }
+  node_.record().runners.take(runners, io::Loop::now());
+  node_.record().target = std::make_shared<Target>(target_);
 }
 
 bool NodeSlots::are_known() const {
@@ -108,6 +127,7 @@ void NodeSlots::add_to(Look& look) {
   servers.reserve(readers_.size());
   for (const auto& [id, reader] : readers_) servers.push_back(&reader.progress());
   look.step = counters_.add(servers, look.readings);
+  look.step.one_runner = node_.record().runners.suspect().has_value();
   look.step.model = servers.size() == 1 ? std::optional(readers_.begin()->first) : std::nullopt;
 }
 

@@ -46,6 +46,7 @@ class NodeSlots {
 
  private:
   bool processes_work();
+  void follow_runners(std::vector<core::RunnerReading> runners);
   void read_each(Result<Runners> runners, core::Duration timeout, Done done);
 
   Target target_;

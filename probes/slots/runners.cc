@@ -29,6 +29,8 @@ std::optional<Runner> parse_runner(std::string_view command) {
   if (has("--sleep-idle-seconds") || has("--no-slots")) return Runner{};
   Runner runner{.port = number_after("--port"), .multimodal = has("--mmproj")};
   if (const std::uint16_t batch = number_after("-b"); batch > 0) runner.batch_tokens = batch;
+  if (const auto model = std::ranges::find(words, "--model"); words.end() - model > 1)
+    runner.file = model[1];
   return runner;
 }
 

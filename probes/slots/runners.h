@@ -20,6 +20,7 @@ struct Runner {
   std::uint16_t port = 0;  // 0: it has no /slots, or reading that would wake it
   double batch_tokens = core::SlotProgress::kBatchTokens;
   bool multimodal = false;
+  std::string file;           // of its model
   io::Descriptor socket{-1};  // in its network, and not yet connected
 };
 using Runners = std::map<pid_t, Runner>;

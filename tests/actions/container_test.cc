@@ -446,5 +446,17 @@ TEST(ContainerResponses, TimesCountTheirOffset) {
   EXPECT_EQ(container.finished.ms, 0);
 }
 
+TEST_F(OnAContainer, AProcessThatIsNotItsChildIsNotEnded) {
+  const EndChild request{core::text_option(input, "unit"), {}, getpid(), kPatience};
+  for (const char* why : {"no child", "allow-list"}) {
+    core::TaskResult result;
+    const auto visit =
+        context.door.ask(request, [&](core::TaskResult heard) { result = std::move(heard); });
+    ASSERT_TRUE(turn_until(loop, [&] { return !result.text.empty(); }));
+    EXPECT_TRUE(result.text.contains(why)) << result.text;
+    allow.clear();
+  }
+}
+
 }  // namespace
 }  // namespace fettle::actions::container_test

@@ -1,4 +1,5 @@
-// FollowedFile at real files, which are rotated in the ways of logrotate.
+// Followed logs: real files, which are rotated in the ways of logrotate, and the spool of `fettle
+// up`.
 #include "io/host/followed_file.h"
 
 #include <gtest/gtest.h>
@@ -6,6 +7,7 @@
 
 #include <fstream>
 
+#include "io/host/log_spool.h"
 #include "tests/store/temp_folder.h"
 
 namespace fettle::io::followed_file_test {
@@ -22,23 +24,74 @@ struct Followed : ::testing::Test {
     append(path, "old\n");
     EXPECT_EQ(read(), Lines{});
   }
-  Lines read() {
+  Lines read(core::WallTime started = {}) {
     Lines lines;
-    status = file.read([&](const std::string& line) { lines.push_back(line); });
+    status = file.read(
+        [&](core::WallTime /*at*/, const std::string& line) { lines.push_back(line); }, started);
     return lines;
   }
 
   store::TempFolder folder;
   std::string path = folder.file("log");
   FollowedFile file{path};
-  Status status;
+  Result<LogRead> status;
 };
 
 TEST_F(Followed, ALineCountsWhenItIsWholeAndIsBounded) {
   append(path, "a\nb");
   EXPECT_EQ(read(), Lines{"a"});
-  append(path, std::string(1'000'000, 'b') + "\nc\n");
-  EXPECT_EQ(read(), (Lines{std::string(FollowedFile::kLineBytesMax, 'b'), "c"}));
+  append(path, std::string(LineSplitter::kLineBytesMax - 3, 'b') + "error\nc\n");
+  const Lines lines = read();
+  ASSERT_EQ(lines.size(), 3U);
+  EXPECT_EQ(lines[0].size(), LineSplitter::kLineBytesMax);
+  EXPECT_TRUE(lines[1].ends_with("berror"));
+}
+
+TEST_F(Followed, EscapeSequencesAreDroppedAndACarriageReturnEndsALine) {
+  append(path, "CUDA \x1b[1;");
+  read();
+  append(path, "31merror\x1b(B\r\x1b]8;;url\x1b\\link\x1b]0;title\a\r\n");
+  EXPECT_EQ(read(), (Lines{"CUDA error", "link"}));
+}
+
+TEST_F(Followed, ANewReaderGoesOnAtThePosition) {
+  append(path, "meanwhile\n");
+  file = FollowedFile(path, status->position);
+  EXPECT_EQ(read({1}), Lines{"meanwhile"});
+  EXPECT_EQ(read({1}), Lines{});
+}
+
+TEST_F(Followed, ItsBeginningCountsOnlyIfItIsNoOlderThanTheProcess) {
+  EXPECT_EQ(read({Loop::wall_now().ms + 1000}), Lines{});
+  file = FollowedFile(path);
+  EXPECT_EQ(read({1}), Lines{"old"});
+  EXPECT_EQ(read({1}), Lines{});
+}
+
+TEST(Spool, GivesEachLineOfTheProcessOnceAndReportsWhatItLost) {
+  LogSpool spool;
+  LogRead last;
+  const auto read = [&] {
+    Lines lines;
+    spool.flush();
+    last =
+        read_spool(spool.path(), last.position, {5},
+                   [&](core::WallTime /*at*/, const std::string& line) { lines.push_back(line); })
+            .value();
+    return lines;
+  };
+  spool.add({4}, "of the process before");
+  spool.add({5}, std::string("a\0b", 3));
+  EXPECT_EQ(read(), Lines{"a b"});
+  EXPECT_FALSE(last.skipped);
+  EXPECT_EQ(read(), Lines{});
+  spool.add({6}, std::string(2 * LogSpool::kBytesMax, 'x'));
+  spool.add({6}, "c");
+  EXPECT_EQ(read(), Lines{"c"});
+  EXPECT_TRUE(last.skipped);
+  struct stat facts{};
+  ASSERT_EQ(stat(spool.path().c_str(), &facts), 0);
+  EXPECT_LT(facts.st_blocks * 512, LogSpool::kBytesMax * 3 / 2);
 }
 
 TEST_F(Followed, ARenameLosesNoLine) {

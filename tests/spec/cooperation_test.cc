@@ -153,5 +153,52 @@ TEST_F(Cooperation, AConditionThatCannotHoldIsOnlyAWarning) {
   EXPECT_PRED2(has, acts("{when: process.memroy > 1}", kTell), "process.memory");
 }
 
+TEST_F(Cooperation, ALikelySlipIsAWarning) {
+  for (const auto& [trigger, warning] :
+       core::Texts{{"when: process.memory > 8000", "such as 8000MiB"},
+                   {"when: 30 < gpu.memory", "30GiB"},
+                   {"when: system.free_share > 90", "0 to 1:"},
+                   {"when: gpu.memory_percent > 0.9", "0 to 100"},
+                   {"when: gpu.memory_percent > 20GiB", "not in bytes"},
+                   {"when: gpu.temperature > 185", "Celsius"},
+                   {"when: process.cpu > 90", "cores"},
+                   {"log: '0/[0-9]* layers'", "no regular"},
+                   {"log: /cuda error/i", "no regular"},
+                   {"log: '[Ee]rror'", "no regular"},
+                   {"log: 'a.*?b'", "no regular"},
+                   {"log: a | b", "spaces"},
+                   {"schedule: every 6h, location: Europe/Berlin", "ignores"}}) {
+    const Parsed file = parsed("{" + trigger + "}", kRestart);
+    EXPECT_TRUE(file.spec) << told(file.diagnostics);
+    EXPECT_PRED2(has, told(file.warnings), warning);
+  }
+  const std::string step =
+      "{id: a, action: notify.send, input: {receiver: oncall, text: '{{ log.line }}'}}";
+  EXPECT_PRED2(has, told(parsed("{log: x}", step).warnings), "${log.line}");
+  for (const std::string trigger :
+       {"when: process.memory > 8MiB", "when: gpu.memory > 8000000000",
+        "when: gpu.others_memory > 0", "when: system.free_share >= 1",
+        "log: '[ERROR] a|[gpu-worker]'", "log: /v1/chat/", "log: 'GET /a?b=1'"})
+    EXPECT_EQ(told(parsed("{" + trigger + "}", kRestart).warnings), "");
+}
+
+TEST_F(Cooperation, AnUnknownUnitIsRefusedWithTheRightSpelling) {
+  for (const auto& [number, advice] : core::Texts{{"30G", "30GiB or 30GB"},
+                                                  {"30 gb", "30GiB"},
+                                                  {"85C", "Celsius"},
+                                                  {"85°C", "Celsius"},
+                                                  {"90%", "90 alone"}})
+    EXPECT_PRED2(has, acts("{when: gpu.memory > " + number + "}", kTell), advice);
+}
+
+TEST_F(Cooperation, StepsBeyondTheLimitAreNotRead) {
+  std::string steps;
+  for (int i = 0; i <= 100; ++i)
+    steps += "{action: unit.restart, id: s" + std::to_string(i) + "}, ";
+  const Parsed file = parsed("down", steps + "{wrong: step}");
+  ASSERT_EQ(file.diagnostics.size(), 1U);
+  EXPECT_PRED2(has, told(file.diagnostics), "more than 100 steps");
+}
+
 }  // namespace
 }  // namespace fettle::spec::cooperation_test

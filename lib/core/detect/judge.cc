@@ -175,6 +175,7 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
     now.frozen = outcome == Outcome::NoProgress && activity.hangs_by_counters();
     now.activity = activity.report();
   }
+  now.one_runner = outcome == Outcome::NoProgress && sample.step.one_runner;
   now.host_cause = canary && speeds().at(node.service).has_host_cause(sample.node);
   const auto status = sample.readings.find("status");
   now.unavailable = outcome == Outcome::BadStatus && status != sample.readings.end() &&

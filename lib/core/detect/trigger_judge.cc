@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/text.h"
+#include "core/detect/engine_reading.h"
 #include "core/model/calendar.h"
 #include "core/model/playbook_traits.h"
 
@@ -48,10 +49,14 @@ std::optional<Firing> newest_of_schedule(const TriggerSpec& trigger, WallTime no
 
 const std::vector<ValueSpec>& derived_readings() {
   static const std::vector<ValueSpec> known{
-      {"gpu.temperature", ValueType::Number},    {"gpu.memory", ValueType::Number},
-      {"gpu.memory_percent", ValueType::Number}, {"gpu.busy_percent", ValueType::Number},
-      {"gpu.others_memory", ValueType::Number},  {"gpu.others_memory_percent", ValueType::Number},
-      {"requests.running", ValueType::Number},   {"requests.idle", ValueType::Span}};
+      {"gpu.temperature", ValueType::Number, "", Measure::Celsius},
+      {"gpu.memory", ValueType::Number, "", Measure::Bytes},
+      {"gpu.memory_percent", ValueType::Number, "", Measure::Percent},
+      {"gpu.busy_percent", ValueType::Number, "", Measure::Percent},
+      {"gpu.others_memory", ValueType::Number, "", Measure::Bytes},
+      {"gpu.others_memory_percent", ValueType::Number, "", Measure::Percent},
+      {"requests.running", ValueType::Number, "", Measure::Count},
+      {"requests.idle", ValueType::Span}};
   return known;
 }
 
@@ -63,16 +68,28 @@ void TriggerJudge::watch(const TriggerWatches& watches) {
   for (const auto& [playbook, watch] : watches) {
     const auto [one, is_new] = triggers_.try_emplace(playbook, Watched{watch});
     if (!is_new) continue;
-    if (auto condition = Expression::read(watch.trigger.when))
-      one->second.condition = *std::move(condition);
+    const auto condition = Expression::read(watch.trigger.when);
+    if (!condition) continue;
+    Watched& watched = one->second;
+    watched.condition = *condition;
+    condition->names(watched.unread);
+    condition->each([&](const Expression::Node& node) {
+      if (node.op == Expression::Op::Has) watched.unread.erase(node.of.front().name);
+    });
   }
 }
 
 void TriggerJudge::read(const std::string& source, Values values, Time until) {
+  for (auto& [playbook, one] : triggers_)
+    std::erase_if(one.unread, [&](const std::string& name) { return values.contains(name); });
   sources_[source] = {std::move(values), until};
 }
 
 void TriggerJudge::probed(const Sample& sample, Time until) {
+  if (sample.host.life != 0) starts_ = !sample.host.start.served;
+  if (const auto age = reading_in<Duration>(sample.readings, "age");
+      age && sample.probe == "process")
+    process_began_ = sample.at - *age;
   Values values = sample.from == From::Host ? readings_of_gpus(sample.ranks) : Values{};
   const std::string prefix = as_identifier(sample.probe) + ".";
   for (const auto& [name, value] : sample.readings) values[prefix + name] = value;
@@ -85,14 +102,11 @@ void TriggerJudge::matched(const std::string& playbook, const std::string& line,
   const auto found = triggers_.find(playbook);
   if (found == triggers_.end()) return;
   Watched& one = found->second;
-  Firing firing{at,
-                "a line of its log matches `" + one.watch.trigger.log + "`",
-                {{kLogLine, shortened(printable(line), Firing::kTextBytesMax)}}};
-  constexpr std::int64_t kReadAgainWithinMs = 2500;  // the reads of a journal overlap
-  if (one.firing && one.firing->values == firing.values &&
-      at.ms - one.firing->at.ms < kReadAgainWithinMs)
-    return;
-  one.next = std::move(firing);
+  // The cluster tells firings apart by their times, and lines may share one.
+  if (one.firing) at.ms = std::max(at.ms, one.firing->at.ms + 1);
+  one.next = Firing{at,
+                    "a line of its log matches `" + one.watch.trigger.log + "`",
+                    {{kLogLine, shortened(valid_utf8(printable(line)), Firing::kTextBytesMax)}}};
 }
 
 Lookup TriggerJudge::readings(Time now) const {
@@ -136,16 +150,17 @@ void TriggerJudge::judge_condition(Watched& one, const Expression& condition, Ti
 }
 
 Firings TriggerJudge::judge(Time now, WallTime wall, const Zones& zones) {
-  const Value age = readings(now)("process.age").value_or(false);
-  // The age is a little old by now, which must not void the first lines of a process.
-  if (const auto* span = std::get_if<Duration>(&age))
-    started({wall.ms - ((*span + std::chrono::seconds(3)) / std::chrono::milliseconds(1))});
+  // An age is rounded, which must not void the first lines of a process.
+  if (const auto began = std::exchange(process_began_, {}))
+    started({wall.ms - ((now - *began + std::chrono::seconds(3)) / std::chrono::milliseconds(1))});
   Firings firings;
   for (auto& [playbook, one] : triggers_) {
     if (one.next && std::abs(wall.ms - one.fired_at.ms) >= kFiresEveryMs) {
       one.firing = std::exchange(one.next, {});
-      one.fired_at = wall;
+      one.waits_since = one.fired_at = wall;
     }
+    const bool waits = wall.ms - one.waits_since.ms < kFiringLastsMs;
+    if (waits && starts_ && wall.ms - one.fired_at.ms < kStartLastsMs) one.waits_since = wall;
     if (one.watch.stops && one.firing && one.firing->at < started_) {
       one.firing.reset();
       one.holds_since = kNever;
@@ -153,10 +168,18 @@ Firings TriggerJudge::judge(Time now, WallTime wall, const Zones& zones) {
     if (one.watch.trigger.verdict == Trigger::Schedule)
       one.firing = newest_of_schedule(one.watch.trigger, wall, zones);
     if (one.condition) judge_condition(one, *one.condition, now, wall);
-    if (one.firing && (one.condition || wall.ms - one.firing->at.ms < kFiringLastsMs))
+    if (one.firing && (one.condition || waits || wall.ms - one.firing->at.ms < kFiringLastsMs))
       firings[playbook] = *one.firing;
   }
   return firings;
+}
+
+Texts TriggerJudge::missing_readings() const {
+  Texts missing;
+  for (const auto& [playbook, one] : triggers_) {
+    if (!one.unread.empty()) missing[playbook] = few({one.unread.begin(), one.unread.end()});
+  }
+  return missing;
 }
 
 Texts TriggerJudge::explain(Time now) const {

@@ -15,6 +15,8 @@ class TriggerJudge {
  public:
   /// A matching line waits so long for its playbook, and a missed schedule so long for its member.
   static constexpr std::int64_t kFiringLastsMs = 600'000;
+  /// That time begins only when the node's start is over, or after so long.
+  static constexpr std::int64_t kStartLastsMs = 3'600'000;
   /// A trigger fires at most once in this time, which bounds the entries of the replicated log.
   static constexpr std::int64_t kFiresEveryMs = 10'000;
   using Zones = std::map<std::string, TimeZone>;
@@ -24,14 +26,18 @@ class TriggerJudge {
   /// Replaces the readings of one source, which are unknown after `until`.
   void read(const std::string& source, Values values, Time until);
   void probed(const Sample& sample, Time until);
+  /// Once for a line that was written `at`, however long ago.
   void matched(const std::string& playbook, const std::string& line, WallTime at);
   /// The node's newest process began then.
   void started(WallTime at) { started_ = std::max(started_, at); }
+  [[nodiscard]] WallTime started() const { return started_; }
 
   /// To be called about once a second. A schedule whose zone is missing does not fire.
   Firings judge(Time now, WallTime wall, const Zones& zones);
   /// By playbook, how each `when` stands, with its values.
   [[nodiscard]] Texts explain(Time now) const;
+  /// By playbook, the readings in its `when` that have never had a value, unless it asks has().
+  [[nodiscard]] Texts missing_readings() const;
 
  private:
   struct Watched {
@@ -39,6 +45,8 @@ class TriggerJudge {
     std::optional<Expression> condition;
     Time holds_since = kNever;
     WallTime fired_at;
+    WallTime waits_since;  // a line, for its playbook
+    std::set<std::string> unread;
     std::optional<Firing> firing;
     std::optional<Firing> next;  // of a line, until kFiresEveryMs have passed
   };
@@ -49,6 +57,8 @@ class TriggerJudge {
   std::map<std::string, Watched> triggers_;  // by playbook
   std::map<std::string, std::pair<Values, Time>> sources_;
   WallTime started_;
+  std::optional<Time> process_began_;
+  bool starts_ = false;
 };
 
 }  // namespace fettle::core

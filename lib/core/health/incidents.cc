@@ -232,7 +232,8 @@ std::string planned_cause(const State& state, const std::string& service) {
     return entry.second.service == service && is_planned_stop(entry.second);
   });
   if (planned == state.nodes.end()) return "";
-  return ": " + planned->first + " is " + planned_stop_in_words(planned->second);
+  return ": " + planned->first + " is " + planned_stop_in_words(planned->second) +
+         failing_script_in_words(planned->second, state.level);
 }
 
 /// Nobody answers, for the first time or once more.

@@ -248,6 +248,17 @@ std::string planned_stop_in_words(const NodeState& node) {
   }
 }
 
+std::string failing_script_in_words(const NodeState& node, std::uint32_t level) {
+  constexpr Question kScripts{FaultClass::Quality, From::Host};
+  if (level < kGateScriptsInStarts || !node.planned_stop.starting || node.cause_of != kScripts)
+    return "";
+  for (const std::string& member : lookers_from(node, From::Host)) {
+    const ClassOpinion* said = said_by(node, member, kScripts);
+    if (said != nullptr && !said->host.text.empty()) return "; " + said->host.text;
+  }
+  return "";
+}
+
 std::optional<Hold> pending_sign_hold(const State& state, const NodeState& node) {
   const Time until = node.verdict_at + kSignComesWithin;
   if (node.planned_stop.sign != StopSign::Pending || until <= state.now) return std::nullopt;

@@ -30,6 +30,10 @@ bool take_late_stop(Applying& ap, const std::string& name);
 /// `stopped by an operator`, `starting after a pause`. Only if is_planned_stop().
 std::string planned_stop_in_words(const NodeState& node);
 
+/// What a script probe holds against a node that starts, from `; its probe`. Empty: the node does
+/// not start, or fails for another reason.
+std::string failing_script_in_words(const NodeState& node, std::uint32_t level);
+
 /// No repair begins while the node's host may still learn that an operator stopped it.
 std::optional<Hold> pending_sign_hold(const State& state, const NodeState& node);
 

@@ -271,7 +271,8 @@ std::string planned_reason(const NodeState& node, Verdict verdict, std::uint32_t
   const bool effect =
       node.planned_stop.starting && is_bad(verdict) && node.cause != Outcome::Exited;
   return planned_stop_in_words(node) +
-         (effect ? "; now: " + std::string(in_plain_words(node.cause, level)) : "");
+         (effect ? "; now: " + std::string(in_plain_words(node.cause, level)) : "") +
+         failing_script_in_words(node, level);
 }
 
 /// Gives the node its verdict. `keeps_reason`: nobody has anything newer to say of it.

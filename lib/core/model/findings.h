@@ -38,6 +38,7 @@ struct Findings {
   /// Of the probe `progress`: when its counters confirm a hang. Silence, with no length: never.
   std::optional<AppliedLimit> limit;
   ActivityReport activity{};  // of the probe `process`
+  bool one_runner = false;    // with NoProgress: as StepFacts::one_runner
   friend bool operator==(const Findings&, const Findings&) = default;
 };
 
@@ -48,6 +49,7 @@ void fields(Archive& ar, Findings& v) {
   since(ar, kGateNoHarm, v.accepted);
   since(ar, kGateStepTimes, v.limit, v.host_cause);
   since(ar, kGateActivity, v.activity);
+  since(ar, kGateRunners, v.one_runner);
 }
 
 }  // namespace fettle::core

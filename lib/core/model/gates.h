@@ -135,5 +135,9 @@ inline constexpr std::uint32_t kGateRoleChanges = 5;
 /// A node's host reports its activity, which holds back restarts of a node that works, and ends a
 /// start that spins (model/activity.h).
 inline constexpr std::uint32_t kGateActivity = 6;
+/// The built-in restart first ends only a hung runner (repair/next/runner_repair.h).
+inline constexpr std::uint32_t kGateRunners = 6;
+/// The reason of a planned start names a script probe that fails (health/planned_stops.h).
+inline constexpr std::uint32_t kGateScriptsInStarts = 6;
 
 }  // namespace fettle::core

@@ -15,7 +15,11 @@ struct RunProgram {
   std::string user;                      // of `allow.users`; empty: this member's
   Texts variables;                       // whose names are in `allow.env`
   bool unprivileged = false;             // without a `user`, root runs it as nobody
+  bool tells_streams_apart = false;      // for kOnlyStderr; their order may be lost then
 };
+
+/// A flag in the output: the program wrote to stderr, and nothing to stdout.
+inline constexpr const char* kOnlyStderr = "only_stderr";
 
 inline constexpr const char* kProgramPath =
     "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

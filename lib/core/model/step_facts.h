@@ -21,6 +21,8 @@ struct StepFacts {
   std::optional<std::uint64_t> model = 0;
   /// The engine may be preparing a picture or a grammar, which no counter shows.
   bool may_prepare = false;
+  /// One model's runner stands still, and another one does not.
+  bool one_runner = false;
 };
 
 }  // namespace fettle::core

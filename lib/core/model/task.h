@@ -58,6 +58,9 @@ inline constexpr std::size_t kTaskTextBytesMax = 1024;
 inline constexpr const char* kStartEnded = "ended";
 inline constexpr const char* kStartOutOfMemory = "out_of_memory";
 
+/// A flag in the input of a restart: only the hung runner is to be replaced.
+inline constexpr const char* kOnlyRunner = "only_runner";
+
 /// Refused for now, and nothing was begun: the host is busy, or the order came late.
 inline constexpr const char* kLater = "later";
 inline TaskResult not_now(std::string why) {

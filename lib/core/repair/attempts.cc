@@ -10,6 +10,7 @@
 #include "core/model/unit_name.h"
 #include "core/model/urls.h"
 #include "core/repair/next/restart_policy.h"
+#include "core/repair/next/runner_repair.h"
 #include "core/repair/next/start_steps.h"
 #include "core/repair/next/without_leader.h"
 #include "core/repair/parts.h"
@@ -127,6 +128,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   // Then Fettle itself may have stopped it.
   input["again"] = step.attempt > step.act || step.halted_until.ns != 0 ||
                    ap.state.nodes.at(spec.name).halted || run_stopped(ap.state, run, unit);
+  adapt_runner_attempt(step, input);
   if (part != nullptr) {
     input["round"] = std::string(to_string(part->round));
     input["gpus"] = part->gpus;

@@ -52,8 +52,7 @@ std::string without_slash(const std::string& name) {
 }
 
 /// RFC 3339, in Podman with the host's offset. "Never" is the year 1, and gives 0.
-Result<core::WallTime> time_member(const json& object, const char* key) {
-  const std::string text = text_member(object, key);
+Result<core::WallTime> runtime_time(const std::string& text, const char* key) {
   const auto wrong = [&] { return fail(Code::Corrupt, std::string(key) + " is not a time"); };
   std::tm parts{};
   const char* rest = strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
@@ -68,6 +67,10 @@ Result<core::WallTime> time_member(const json& object, const char* key) {
   std::tm zone{};
   if (strptime(rest, "%z", &zone) == nullptr) return wrong();
   return core::WallTime{std::max<std::int64_t>(((timegm(&parts) - zone.tm_gmtoff) * 1000) + ms, 0)};
+}
+
+Result<core::WallTime> time_member(const json& object, const char* key) {
+  return runtime_time(text_member(object, key), key);
 }
 
 std::string label_of(const ListedContainer& container, const char* name) {
@@ -304,6 +307,22 @@ std::vector<std::string> parse_container_log(std::string_view body) {
     while (line.ends_with('\r')) line.remove_suffix(1);
     line.remove_prefix(line.rfind('\r') + 1);  // a progress bar: its last state
     if (!line.empty()) lines.push_back(beginning(std::string(line), kLineBytesMax));
+  }
+  return lines;
+}
+
+std::vector<std::pair<core::WallTime, std::string>> parse_stamped_log(std::string_view body) {
+  const std::string text = without_frames(body);
+  std::vector<std::pair<core::WallTime, std::string>> lines;
+  core::WallTime at;
+  for (const auto part : std::views::split(text, '\n')) {
+    std::string_view line(part);
+    if (line.empty()) continue;
+    if (const auto stamp = runtime_time(std::string(line.substr(0, line.find(' '))), "it")) {
+      at = *stamp;
+      line.remove_prefix(line.find(' ') + 1);
+    }
+    lines.emplace_back(at, line);
   }
   return lines;
 }

@@ -137,6 +137,9 @@ bool has_just_ended(const Container& container, core::WallTime now);
 
 /// The lines of `GET /containers/ID/logs`, which come in frames unless it has a terminal.
 std::vector<std::string> parse_container_log(std::string_view body);
+/// The same with `timestamps=1`: each line, whole and unchanged, with its time. A line without one
+/// gets that of the line before.
+std::vector<std::pair<core::WallTime, std::string>> parse_stamped_log(std::string_view body);
 
 /// The body of `POST /containers/ID/exec`, and the ID in its response.
 std::string exec_request(const std::vector<std::string>& argv,

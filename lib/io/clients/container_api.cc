@@ -103,14 +103,21 @@ void ContainerApi::events(core::WallTime since, std::function<void(const Contain
           });
 }
 
-void ContainerApi::log(std::size_t lines, core::WallTime since,
-                       Done<std::vector<std::string>> done) {
+std::string ContainerApi::log_path(std::size_t lines, core::WallTime since) const {
   const std::string from = since.ms == 0 ? ""
                                          : "&since=" + std::to_string(since.ms / 1000) + "." +
                                                std::to_string(1000 + (since.ms % 1000)).substr(1);
-  request("GET",
-          "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + std::to_string(lines) + from,
-          kRespondsWithin, [done = std::move(done)](const Result<std::string>& body) {
+  return "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + std::to_string(lines) + from;
+}
+
+void ContainerApi::stamped_log(std::size_t lines, core::WallTime since, Done<std::string> done) {
+  request("GET", log_path(lines, since) + "&timestamps=1", kRespondsWithin, std::move(done));
+}
+
+void ContainerApi::log(std::size_t lines, core::WallTime since,
+                       Done<std::vector<std::string>> done) {
+  request("GET", log_path(lines, since), kRespondsWithin,
+          [done = std::move(done)](const Result<std::string>& body) {
             if (!body) return done(std::unexpected(body.error()));
             done(parse_container_log(*body));
           });

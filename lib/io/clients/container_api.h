@@ -33,6 +33,8 @@ class ContainerApi {
   /// Past events. A runtime may keep none, so a failure gives an empty result.
   void events(core::WallTime since, std::function<void(const ContainerEvents&)> done);
   void log(std::size_t lines, core::WallTime since, Done<std::vector<std::string>> done);
+  /// The same, as a body for parse_stamped_log().
+  void stamped_log(std::size_t lines, core::WallTime since, Done<std::string> done);
   /// `verb`: `start`, `stop` or `restart`. The runtime kills what has not stopped after
   /// `kill_after`. Refused: it was not carried out. With another error, it may have been.
   void order(const std::string& verb, core::Duration kill_after, Done<void> done);
@@ -49,6 +51,7 @@ class ContainerApi {
   [[nodiscard]] const std::string& socket() const { return sockets_[at_]; }
 
  private:
+  [[nodiscard]] std::string log_path(std::size_t lines, core::WallTime since) const;
   void find(Done<Container> done);
   void list_where(const std::string& query, Done<std::vector<ListedContainer>> done);
   void inspect_at(const std::string& name_or_id, Done<Container> done);

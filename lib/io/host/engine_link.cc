@@ -19,7 +19,7 @@ void fields(Archive& archive, EngineState& state) {  // NOLINT(misc-use-internal
   core::UnitFacts& facts = state.facts;
   archive(facts.load, facts.active, facts.result, facts.invocation, facts.end, facts.pid, facts.age,
           facts.job, facts.told_to_stop, facts.how_to_start, facts.command, state.log, state.orders,
-          state.started);
+          state.started, state.spool);
 }
 
 std::string to_message(const EngineState& state) { return encode(state); }

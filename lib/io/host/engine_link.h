@@ -28,6 +28,7 @@ struct EngineState {
   std::vector<LoggedLine> log;  // the newest lines, the oldest first
   std::uint64_t orders = 0;     // the bytes that the parent has taken from this client
   core::WallTime started;       // of the newest process
+  std::string spool;            // LogSpool::path()
 };
 std::string to_message(const EngineState& state);
 

@@ -5,6 +5,9 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <sstream>
+
+#include "base/bytes.h"
 
 namespace fettle::io {
 namespace {
@@ -38,47 +41,86 @@ std::string bytes_at(const Descriptor& file, off_t offset, std::size_t size) {
   return bytes;
 }
 
-}  // namespace
-
-Status FollowedFile::read(const Take& take) {
-  const bool is_first = std::exchange(is_first_, false);
-  auto named = open_without_links(path_);
-  if (file_.get() >= 0) drain(take);
-  if (!named) return std::unexpected(named.error());
-  const struct stat facts = facts_of_open(*named);
-  // After a rotation, the writer stays with the old file until it has opened the new one.
-  if (file_.get() >= 0 && (facts.st_ino == facts_of_open(file_).st_ino || facts.st_size == 0))
-    return {};
-  file_ = *std::move(named);
-  offset_ = is_first ? facts.st_size : 0;
-  last_.clear();
-  line_.clear();
-  drain(take);
-  return {};
+std::uint64_t mark_before(const Descriptor& file, off_t offset) {
+  constexpr off_t kMarkBytes = 256;
+  const off_t size = std::min(offset, kMarkBytes);
+  return stable_hash(bytes_at(file, offset - size, std::size_t(size)));
 }
 
-void FollowedFile::drain(const Take& take) {
-  constexpr std::size_t kBlockBytes = 65'536;
-  constexpr off_t kLastBytes = 256;
+/// Zero: its file system does not tell.
+core::WallTime birth_of(const Descriptor& file) {
+  struct statx facts{};
+  if (statx(file.get(), "", AT_EMPTY_PATH, STATX_BTIME, &facts) != 0 ||
+      (facts.stx_mask & STATX_BTIME) == 0)
+    return {};
+  return {(facts.stx_btime.tv_sec * 1000) + (facts.stx_btime.tv_nsec / 1'000'000)};
+}
+
+void split_between(const Descriptor& file, off_t from, off_t to, LineSplitter& lines,
+                   const LineSplitter::Take& take) {
+  constexpr off_t kBlockBytes = 65'536;
+  for (; from < to; from += kBlockBytes)
+    lines.add(bytes_at(file, from, std::size_t(std::min(kBlockBytes, to - from))), take);
+}
+
+}  // namespace
+
+FollowedFile::FollowedFile(std::string path, const std::string& position) : path_(std::move(path)) {
+  std::istringstream(position) >> inode_ >> offset_ >> mark_ >> read_at_.ms;
+  offset_ = std::max<off_t>(offset_, 0);
+}
+
+Result<LogRead> FollowedFile::read(const TakeLine& take, core::WallTime started) {
+  const core::WallTime now = Loop::wall_now();
+  auto named = open_without_links(path_);
+  if (file_.get() >= 0) drain(take, now);
+  if (named) {
+    const struct stat facts = facts_of_open(*named);
+    // After a rotation, the writer stays with the old file until it has opened the new one.
+    if (file_.get() < 0 || (facts.st_ino != inode_ && facts.st_size > 0))
+      take_over(std::move(*named), take);
+  }
+  read_at_ = now;
+  if (!named) return std::unexpected(named.error());
+  if (started.ms != 0 && unread_beginning_ > 0) read_beginning(take, started);
+  std::ostringstream position;
+  position << inode_ << ' ' << offset_ << ' ' << mark_ << ' ' << now.ms;
+  return LogRead{.position = position.str(), .skipped = std::exchange(skipped_, false)};
+}
+
+void FollowedFile::take_over(Descriptor file, const TakeLine& take) {
+  const struct stat facts = facts_of_open(file);
+  file_ = std::move(file);
+  lines_ = {};
+  if (std::exchange(inode_, facts.st_ino) != facts.st_ino) {
+    unread_beginning_ = offset_ = read_at_.ms == 0 ? facts.st_size : 0;
+    mark_ = mark_before(file_, offset_);
+  }
+  // What was written while nobody read gets its earliest time, so that it accuses no later process.
+  drain(take, std::max(core::WallTime{read_at_.ms + 1}, birth_of(file_)));
+}
+
+void FollowedFile::drain(const TakeLine& take, core::WallTime at) {
   const off_t size = facts_of_open(file_).st_size;
-  if (bytes_at(file_, offset_ - std::ssize(last_), last_.size()) != last_) {
-    offset_ = 0;
-    line_.clear();
+  if (size < offset_ || mark_before(file_, offset_) != mark_) {
+    offset_ = unread_beginning_ = 0;
+    lines_ = {};
   }
-  offset_ = std::max(offset_, size - kBehindBytesMax);
-  while (offset_ < size) {
-    const std::string block = bytes_at(file_, offset_, kBlockBytes);
-    if (block.empty()) break;
-    offset_ += std::ssize(block);
-    for (std::size_t at = 0; at < block.size(); ++at) {
-      const std::size_t end = std::min(block.find('\n', at), block.size());
-      line_.append(block, at, std::min(end - at, kLineBytesMax - line_.size()));
-      if (end < block.size()) take(std::exchange(line_, ""));
-      at = end;
-    }
+  if (size - offset_ > kBehindBytesMax) {
+    offset_ = size - kBehindBytesMax;
+    lines_ = {};
+    skipped_ = true;
   }
-  const off_t kept = std::min(offset_, kLastBytes);
-  last_ = bytes_at(file_, offset_ - kept, std::size_t(kept));
+  split_between(file_, std::exchange(offset_, size), size, lines_, std::bind_front(take, at));
+  mark_ = mark_before(file_, offset_);
+}
+
+void FollowedFile::read_beginning(const TakeLine& take, core::WallTime started) {
+  const off_t end = std::exchange(unread_beginning_, 0);
+  if (birth_of(file_) < started) return;
+  skipped_ = skipped_ || end > kBehindBytesMax;
+  LineSplitter lines;
+  split_between(file_, 0, std::min(end, kBehindBytesMax), lines, std::bind_front(take, read_at_));
 }
 
 }  // namespace fettle::io

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "io/host/log_lines.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 
@@ -12,25 +13,30 @@ namespace fettle::io {
 
 class FollowedFile {
  public:
-  static constexpr std::size_t kLineBytesMax = 4096;          // the rest of a line is dropped
   static constexpr off_t kBehindBytesMax = off_t{64} << 20U;  // older unread bytes are skipped
-  using Take = std::function<void(const std::string& line)>;
 
-  explicit FollowedFile(std::string path) : path_(std::move(path)) {}
+  /// `position`: of an earlier object's last read. Without one, it begins at the file's end.
+  explicit FollowedFile(std::string path, const std::string& position = "");
 
-  /// The first call only finds the end. It fails unless the path leads to a regular file without
-  /// a symbolic link.
-  Status read(const Take& take);
+  /// Fails unless the path leads to a regular file without a symbolic link. `started`: when the
+  /// writer's process began, or zero. Lines have no time, so what the file held at first is read
+  /// only if the file is no older than that process.
+  Result<LogRead> read(const TakeLine& take, core::WallTime started = {});
 
  private:
-  void drain(const Take& take);
+  void take_over(Descriptor file, const TakeLine& take);
+  void drain(const TakeLine& take, core::WallTime at);
+  void read_beginning(const TakeLine& take, core::WallTime started);
 
   std::string path_;
   Descriptor file_;
+  ino_t inode_ = 0;
   off_t offset_ = 0;
-  std::string last_;  // the bytes before the offset, by which a truncation shows
-  std::string line_;
-  bool is_first_ = true;
+  std::uint64_t mark_ = 0;  // a hash of the bytes before the offset, by which a truncation shows
+  core::WallTime read_at_;  // zero: never
+  off_t unread_beginning_ = 0;
+  LineSplitter lines_;
+  bool skipped_ = false;
 };
 
 }  // namespace fettle::io

@@ -7,8 +7,10 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "io/host/accounts.h"
 
@@ -17,13 +19,14 @@ namespace {
 
 constexpr std::size_t kLineBytesMax = 1024;
 
-std::string field_of(sd_journal* journal, const std::string& name) {
+std::string field_of(sd_journal* journal, const std::string& name,
+                     std::size_t bytes_max = kLineBytesMax) {
   const void* bytes = nullptr;
   std::size_t size = 0;
   if (sd_journal_get_data(journal, name.c_str(), &bytes, &size) < 0 || size <= name.size())
     return "";
-  return std::string(std::string_view(static_cast<const char*>(bytes), size)
-                         .substr(name.size() + 1, kLineBytesMax));
+  return std::string(
+      std::string_view(static_cast<const char*>(bytes), size).substr(name.size() + 1, bytes_max));
 }
 
 std::string message_of(sd_journal* journal) { return field_of(journal, "MESSAGE"); }
@@ -69,17 +72,78 @@ std::string uid_in_journal(const std::string& user) {
   return account ? std::to_string(account->uid) : "unknown";
 }
 
+std::vector<std::string> fields_of_unit(const std::string& unit) {
+  const auto [user, name] = core::systemd_unit_of(unit);
+  if (user.empty()) return {"_SYSTEMD_UNIT=" + unit};
+  return {"_SYSTEMD_USER_UNIT=" + name, "_SYSTEMD_OWNER_UID=" + uid_in_journal(user)};
+}
+
+std::string cursor_of(sd_journal* journal) {
+  char* raw = nullptr;
+  if (sd_journal_get_cursor(journal, &raw) < 0) return "";
+  return std::unique_ptr<char, decltype(&std::free)>(raw, std::free).get();
+}
+
+/// The cursor of the first entry of the newest run in this boot. Empty: there is none.
+std::string start_of_newest_run(std::vector<std::string> fields) {
+  if (const std::string boot = this_boot(); !boot.empty()) fields.push_back(boot);
+  const Journal newest = open_journal(fields);
+  if (!newest || sd_journal_previous(newest.get()) <= 0) return "";
+  const bool has_invocation = !field_of(newest.get(), "_SYSTEMD_INVOCATION_ID").empty();
+  fields.push_back((has_invocation ? "_SYSTEMD_INVOCATION_ID=" : "_STREAM_ID=") +
+                   run_of_entry(newest.get()));
+  const Journal run = open_journal(fields);
+  const bool found = run && sd_journal_seek_head(run.get()) >= 0 && sd_journal_next(run.get()) > 0;
+  return cursor_of(found ? run.get() : newest.get());
+}
+
 }  // namespace
+
+Result<LogRead> follow_journal(const std::string& unit, const std::string& position,
+                               const TakeLine& take) {
+  constexpr std::size_t kEntriesMax = 200'000, kEntryBytesMax = std::size_t{1} << 20U;
+  const std::string suppressed = "a596d6fe7bfa4994828e72309e95d61e";  // of journald's catalogue
+  const std::vector<std::string> fields = fields_of_unit(unit);
+  const Journal opened = open_journal(fields);
+  sd_journal* journal = opened.get();
+  if (journal == nullptr) return fail(Code::Io, "the journal cannot be opened");
+  sd_journal_set_data_threshold(journal, kEntryBytesMax);
+  sd_journal_add_disjunction(journal);
+  sd_journal_add_match(journal, ("MESSAGE_ID=" + suppressed).c_str(), 0);
+  for (const std::string& field : fields)
+    sd_journal_add_match(journal, ("OBJECT" + field).c_str(), 0);
+
+  // A position is `INVOCATION CURSOR`.
+  std::string run = position.substr(0, position.find(' '));
+  const std::string cursor = position.substr(position.find(' ') + 1);
+  const bool resumes = !cursor.empty() && sd_journal_seek_cursor(journal, cursor.c_str()) >= 0;
+  if (!resumes) {
+    const std::string first = start_of_newest_run(fields);
+    if (first.empty() || sd_journal_seek_cursor(journal, first.c_str()) < 0) return LogRead{};
+  }
+  LogRead read{.position = position};
+  LineSplitter lines;
+  for (std::size_t count = 0; count < kEntriesMax && sd_journal_next(journal) > 0; ++count) {
+    if (resumes && count == 0 && sd_journal_test_cursor(journal, cursor.c_str()) > 0) continue;
+    const core::WallTime at = time_of_entry(journal);
+    if (field_of(journal, "MESSAGE_ID") == suppressed) {
+      read.skipped = true;
+    } else {
+      const std::string invocation = field_of(journal, "_SYSTEMD_INVOCATION_ID");
+      if (!invocation.empty() && std::exchange(run, invocation) != invocation) read.started = at;
+      lines.finish(field_of(journal, "MESSAGE", kEntryBytesMax),
+                   [&](const std::string& line) { take(at, line); });
+    }
+    read.position = run + " " + cursor_of(journal);
+  }
+  return read;
+}
 
 std::pair<std::vector<std::string>, core::WallTime> journal_tail(const std::string& unit,
                                                                  std::size_t lines_max,
                                                                  core::WallTime since) {
   std::vector<std::string> lines;
-  const auto [user, name] = core::systemd_unit_of(unit);
-  const Journal journal = user.empty()
-                              ? open_journal({"_SYSTEMD_UNIT=" + unit})
-                              : open_journal({"_SYSTEMD_USER_UNIT=" + name,
-                                              "_SYSTEMD_OWNER_UID=" + uid_in_journal(user)});
+  const Journal journal = open_journal(fields_of_unit(unit));
   std::string run;
   core::WallTime started;
   bool is_newest = true;

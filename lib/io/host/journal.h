@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/model/time.h"
+#include "io/host/log_lines.h"
 
 namespace fettle::io {
 
@@ -16,6 +17,11 @@ namespace fettle::io {
 std::pair<std::vector<std::string>, core::WallTime> journal_tail(const std::string& unit,
                                                                  std::size_t lines_max,
                                                                  core::WallTime since);
+
+/// The unit's lines after `position`, or else those of its newest run in this boot. One call reads
+/// a bounded number, and the next goes on. Lines that journald's rate limit dropped are `skipped`.
+Result<LogRead> follow_journal(const std::string& unit, const std::string& position,
+                               const TakeLine& take);
 
 /// The newest lines of this host's kernel that tell of a fault of a GPU, or of a process that was
 /// killed because memory ran out, within the last hour; the oldest first.

@@ -41,13 +41,15 @@ void close_between(unsigned first, unsigned last) noexcept {
   for (rlim_t fd = first; fd <= end; ++fd) close(static_cast<int>(fd));
 }
 
-/// Keeps `a` and `b` and the standard three of everything that is open.
-void close_all_but(int a, int b) noexcept {
-  const auto low = static_cast<unsigned>(std::min(a, b));
-  const auto high = static_cast<unsigned>(std::max(a, b));
-  close_between(STDERR_FILENO + 1, low - 1);
-  close_between(low + 1, high - 1);
-  close_between(high + 1, ~0U);
+/// Keeps these and the standard three of everything that is open.
+void close_all_but(std::array<int, 3> kept) noexcept {
+  std::ranges::sort(kept);
+  unsigned first = STDERR_FILENO + 1;
+  for (const int one : kept) {
+    close_between(first, static_cast<unsigned>(one) - 1);
+    first = static_cast<unsigned>(one) + 1;
+  }
+  close_between(first, ~0U);
 }
 
 /// Handlers of the member must not run here, and what it ignores its programs must not ignore.
@@ -95,7 +97,7 @@ bool has_left_children(pid_t program) noexcept {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != keeper) _exit(kExecFailed);
   dup2(plan.output, STDOUT_FILENO);
-  dup2(plan.output, STDERR_FILENO);
+  dup2(plan.errors, STDERR_FILENO);
   umask(kUmask);
   sigset_t none;
   sigemptyset(&none);
@@ -157,13 +159,14 @@ void keep(const Plan& given) noexcept {
   Plan plan = given;
   plan.line = fcntl(given.line, F_DUPFD_CLOEXEC, kFirstOwn);
   plan.output = fcntl(given.output, F_DUPFD_CLOEXEC, kFirstOwn);
+  plan.errors = fcntl(given.errors < 0 ? given.output : given.errors, F_DUPFD_CLOEXEC, kFirstOwn);
   const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
-  if (plan.line < 0 || plan.output < 0 || nothing < 0) {
+  if (plan.line < 0 || plan.output < 0 || plan.errors < 0 || nothing < 0) {
     tell(given.line, Report::What::NotStarted, errno);
     _exit(1);
   }
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) dup2(nothing, standard);
-  close_all_but(plan.line, plan.output);
+  close_all_but({plan.line, plan.output, plan.errors});
   if (!await_go(plan.line)) _exit(0);
   sigset_t child;
   sigemptyset(&child);
@@ -178,6 +181,7 @@ void keep(const Plan& given) noexcept {
   }
   setpgid(program, program);  // both sides do it, so that it is done for whoever comes first
   close(plan.output);
+  close(plan.errors);
   tell(plan.line, Report::What::Started, program);
   watch(program, plan.line, children);
   kill(-program, SIGKILL);

@@ -33,6 +33,7 @@ struct Plan {
   int line = -1;                       // a SOCK_SEQPACKET socket; one byte from the member: go
   int output = -1;                     // the program's stdout and stderr
   const Identity* identity = nullptr;
+  int errors = -1;  // its stderr instead, if this is open
 };
 
 /// Runs in the forked process with every signal blocked, and never returns. The program's process

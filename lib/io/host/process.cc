@@ -91,7 +91,8 @@ struct Process::Child {
   Processes* home = nullptr;  // null once it is gone
   pid_t keeper = 0;
   pid_t program = 0;  // 0: not known yet
-  std::unique_ptr<Watched> line, output, end;
+  std::unique_ptr<Watched> line, output, errors, end;
+  bool wrote_output = false, wrote_errors = false;
   Capture capture;
   std::optional<int> not_started;
   bool over = false;  // told, or nobody is to be told
@@ -101,6 +102,7 @@ struct Process::Child {
   void read_line();
   void take(const keeper::Report& report);
   void read_output(int times);
+  bool read_pipe(std::unique_ptr<Watched>& pipe, int times);
   void finish(ProcessEnd::How how, int value);
   bool left_children = false;
   void abandon();
@@ -146,25 +148,33 @@ void Process::Child::take(const keeper::Report& report) {
 }
 
 void Process::Child::read_output(int times) {
+  wrote_output |= read_pipe(output, times);
+  wrote_errors |= read_pipe(errors, times);
+}
+
+/// True: something came.
+bool Process::Child::read_pipe(std::unique_ptr<Watched>& pipe, int times) {
   std::array<char, kReadAtOnce> part;
-  for (int i = 0; i < times && output; ++i) {
-    const ssize_t count = read(output->fd(), part.data(), part.size());
-    if (count > 0) {
-      capture.add(part.data(), static_cast<std::size_t>(count));
-      if (on_output) on_output({part.data(), static_cast<std::size_t>(count)});
-    } else {
-      if (count == 0 || (errno != EAGAIN && errno != EINTR)) output.reset();
-      return;
+  int reads = 0;
+  for (; reads < times && pipe; ++reads) {
+    const ssize_t count = read(pipe->fd(), part.data(), part.size());
+    if (count <= 0) {
+      if (count == 0 || (errno != EAGAIN && errno != EINTR)) pipe.reset();
+      break;
     }
+    capture.add(part.data(), static_cast<std::size_t>(count));
+    if (on_output) on_output({part.data(), static_cast<std::size_t>(count)});
   }
+  return reads > 0;
 }
 
 void Process::Child::finish(ProcessEnd::How how, int value) {
   over = true;
   line.reset();
   output.reset();
+  errors.reset();
   const auto tell = std::exchange(done, nullptr);
-  if (tell) tell({how, value, capture.text(), left_children});
+  if (tell) tell({how, value, capture.text(), left_children, wrote_errors && !wrote_output});
 }
 
 void Process::Child::abandon() {
@@ -174,6 +184,7 @@ void Process::Child::abandon() {
   signal_group(SIGKILL);
   line.reset();
   output.reset();
+  errors.reset();
 }
 
 /// While the keeper lives and we hold the line, it has not reaped the program: the id is its own.
@@ -227,11 +238,16 @@ Result<Process> Processes::start(const ProcessCommand& command, Done done) {
   if (pipe2(output.data(), O_CLOEXEC) != 0) return system_error("pipe");
   Descriptor our_output(output[0]);
   Descriptor its_output(output[1]);
+  std::array<int, 2> errors{-1, -1};
+  if (command.tells_streams_apart && pipe2(errors.data(), O_CLOEXEC) != 0)
+    return system_error("pipe");
+  Descriptor our_errors(errors[0]);
+  const Descriptor its_errors(errors[1]);
   const std::vector<char*> argv = pointers(command.argv);
   const std::vector<char*> environment = pointers(command.environment);
   const pid_t keeper =
       fork_keeper({argv.data(), environment.data(), its_line.get(), its_output.get(),
-                   command.identity ? &*command.identity : nullptr});
+                   command.identity ? &*command.identity : nullptr, its_errors.get()});
   if (keeper < 0) return system_error("fork");
   // glibc 2.36 declares pidfd_open without C linkage.
   Descriptor end(static_cast<int>(syscall(SYS_pidfd_open, keeper, 0)));
@@ -259,6 +275,10 @@ Result<Process> Processes::start(const ProcessCommand& command, Done done) {
                                           call([](Process::Child& c) { c.read_line(); }));
   child->output = std::make_unique<Watched>(loop_, std::move(our_output),
                                             call([](Process::Child& c) { c.read_output(1); }));
+  if (command.tells_streams_apart) {
+    child->errors = std::make_unique<Watched>(loop_, std::move(our_errors),
+                                              call([](Process::Child& c) { c.read_output(1); }));
+  }
   child->end = std::make_unique<Watched>(loop_, std::move(end),
                                          call([](Process::Child& c) { c.keeper_ended(); }));
   children_.push_back(child);

@@ -30,6 +30,8 @@ struct ProcessCommand {
   /// Also gets all output as it comes, on the loop. It must not destroy the Process.
   std::function<void(std::string_view)> on_output = nullptr;
   std::optional<Identity> identity{};  // nothing: this process's
+  /// For ProcessEnd::only_stderr. The two streams may then be read in another order than written.
+  bool tells_streams_apart = false;
 };
 
 struct ProcessEnd {
@@ -45,6 +47,7 @@ struct ProcessEnd {
   /// kProcessTailMax bytes with a mark between that says how much was left out.
   std::string output;
   bool left_children = false;  // which were killed with its group
+  bool only_stderr = false;    // it wrote there, and nothing to stdout
 };
 
 class Processes;

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <set>
 
+#include "core/detect/script_watch.h"
 #include "core/repair/at_hand.h"
 
 namespace fettle::core::trigger_judge_test {
@@ -80,6 +81,51 @@ TEST_F(Fires, NotAgainstANewProcessForALineOfTheOldOne) {
   EXPECT_EQ(within(5s), 1U);
   judge.started(wall());
   EXPECT_EQ(within(5s), 0U);
+}
+
+TEST_F(Fires, ForALineFromTheBeginningOfALongStart) {
+  TriggerSpec trigger;
+  trigger.verdict = Trigger::Log;
+  trigger.log = "no gpu";
+  judge.watch({{"restart", {trigger, true}}});
+  const WallTime written = wall();
+  now = now + 20min;
+  Sample process{
+      .probe = "process", .at = now, .readings = {{"age", Duration(20min)}}, .host = {.life = 1}};
+  judge.probed(process, kNever);
+  judge.matched("restart", "no GPU", written);
+  within(20min);
+  process.host.start.served = true;
+  judge.probed(process, kNever);
+  EXPECT_EQ(within(11min), 1U);
+  EXPECT_EQ(within(1min), 0U);
+}
+
+TEST_F(Fires, NeverWithoutItsReadingWhichIsNamed) {
+  TriggerSpec trigger;
+  trigger.verdict = Trigger::When;
+  trigger.when = "disk.free < 5 && gpu.temperature > 85 && !has(ps.model)";
+  judge.watch({{"hot", {trigger}}});
+  judge.read("disk.", {{"disk.free", 9.0}}, now);
+  EXPECT_EQ(judge.missing_readings(), (Texts{{"hot", "gpu.temperature"}}));
+  judge.read("gpu.", {{"gpu.temperature", 40.0}}, now);
+  judge.read("gpu.", {}, now);
+  EXPECT_EQ(judge.missing_readings(), Texts{});
+}
+
+TEST(ScriptWatch, WarnsOfAListOfNumbersOnlyIfTheValueIsUsed) {
+  ProbeSpec probe{.name = "heat"};
+  probe.fall = 1;
+  const auto warns = [&](const std::string& text) {
+    ScriptWatch scripts;
+    scripts.probed({}, probe, {.outcome = Outcome::Pass, .readings = {{"text", text}}});
+    return !scripts.problems().empty();
+  };
+  EXPECT_FALSE(warns("70 91"));
+  probe.warn = "value > 85";
+  for (const char* text : {"70 91", "70 % 91.5 % 3 %"}) EXPECT_TRUE(warns(text)) << text;
+  for (const char* text : {"", "70", "70 of 100", "OK | a=1 b=2"})
+    EXPECT_FALSE(warns(text)) << text;
 }
 
 }  // namespace

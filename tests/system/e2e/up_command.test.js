@@ -200,3 +200,18 @@ playbooks: [{name: own, mode: enforce, trigger: {log: oops, file: ${log}}, limit
   });
   assert.strictEqual(fs.readFileSync(got, 'utf8'), 'Oops $(id) "x"\n');
 });
+
+story('a line of the first start runs its playbook, and a broken script probe only alerts', async (user) => {
+  const receiver = await user.receiver();
+  const file = user.scene.write('own.yaml', `version: 2
+probes: [{name: own, kind: exec, command: [/bin/sh, -c, 'echo "open'], interval: 1s}]
+playbooks: [{name: own, mode: enforce, trigger: {log: "CUDA error|[0-9]"}, limits: {max_attempts: 3},
+  steps: [{id: say, action: notify.send, input: {receiver: oncall, text: "\${log.line}"}}]}]\n`);
+  const command = await commandOf();
+  command[3] = `printf 'CUDA \\033[31merror\\r'; seq 2000; ${command[3]}`;
+  const up = await user.up(['--receiver', receiver.url, '--file', file, ...command]);
+  await up.says(/own.yaml:3:.*warning: a pattern is no regular[^]*is healthy/);
+  await up.until('the line arrives', () => receiver.deliveries.some((one) => /CUDA error/.test(one.text)));
+  await up.says(/the probe `own` .* may be broken.*exit code 2: .*sh:/);
+  assert.doesNotMatch(await user.fettle(0, ['runs']), /builtin-restart|own [^]*\n.* own /);
+});

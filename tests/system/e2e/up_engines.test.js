@@ -92,6 +92,40 @@ for (const trigger of ['{schedule: every 1m}', '{when: process.memory > 10MiB, f
     (t) => Scene.play(async (scene) => t.diagnostic(`${await restartUnderLoad(scene, trigger)} responses`)));
 }
 
+test("a hung runner is replaced, and Ollama's other model loses nothing", { skip: unavailable('ollama'), timeout: 3 * WITHIN_MS }, () => Scene.play(async (scene) => {
+  const user = new User(scene);
+  const server = new SERVERS.ollama(scene, { name: 'only', port: await freePort() });
+  fs.chmodSync(server.home, 0o777);
+  const up = await user.up(['--', 'env', ...server.command()]);
+  await up.says(/is healthy/, WITHIN_MS);
+  server.supervisor = { pid: user.processes(/^engine-parent/)[0] };
+  /** @type {(model: string) => Request} */
+  const begin = (model) => new Request(scene.bus, { port: user.port, body: chat(300, { model }) });
+  /** @type {(model: string) => Promise<void>} */
+  const isServed = async (model) => {
+    const stream = begin(model);
+    await up.until(`a response of ${model} ends`, () => stream.ended, WITHIN_MS);
+    assert.ok(stream.ok, stream.body.slice(-500));
+  };
+  const runners = new Set();
+  for (const [model, megabytes] of [['hangs', 16], ['other', 8]]) {
+    await server.create(model, writeModel(path.join(user.home, `${model}.gguf`), { megabytes, continues: true }), TEMPLATE);
+    await eventually(() => isServed(model));
+    for (const pid of server.runners()) runners.add(pid);
+  }
+  const [hung, other] = runners;
+  await up.says(/now go on/, WITHIN_MS);
+  // Ollama itself replaces a frozen runner that has no request.
+  const stream = begin('hangs');
+  await up.until('the response begins', () => stream.text.length > 20, WITHIN_MS);
+  process.kill(hung, 'SIGSTOP');
+  const end = Date.now() + WITHIN_MS;
+  while (Date.now() < end && !/is down[^]*is healthy/.test(up.output)) await isServed('other');
+  assert.deepStrictEqual(living([hung, other]), [other], up.output.replace(/^(?!fettle).*\n/gm, ''));
+  await isServed('hangs');
+  assert.match(await user.fettle(0, ['runs', '1']), /ended only the runner of hangs/);
+}));
+
 /** [further arguments, what the alert must say, a command before it]. The port is taken where the cause says so. */
 const FAILED_STARTS = {
   llamacpp: [['--no-such-flag', /Cause: the engine rejects.*no-such-flag/], ['-m /gone.gguf', /Cause: the model is missing.*gone/],

@@ -210,8 +210,12 @@ bool NodeActivity::gpu_rests() const {
 
 /// A stopped process is not the engine if the node has made progress without it.
 bool NodeActivity::is_stopped() const {
+  // Until two readings show that the counters stand, another model's responses pass for progress.
+  constexpr Duration kTwoReadings = std::chrono::seconds(12);
   const Time since = life_.usage.stopped_since();
-  return since != kNever && life_.progress_at - (2 * kSampleLag) <= since;
+  if (since == kNever) return false;
+  if (stands() && counters_.has_work && counters_.still_since - kTwoReadings <= since) return true;
+  return life_.progress_at - (2 * kSampleLag) <= since;
 }
 
 /// Two readings have shown the same counters, with work.

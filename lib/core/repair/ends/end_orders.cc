@@ -9,6 +9,7 @@
 #include "core/health/panic.h"
 #include "core/health/quiet.h"
 #include "core/repair/limits.h"
+#include "core/repair/next/runner_repair.h"
 
 namespace fettle::core {
 namespace {
@@ -40,7 +41,7 @@ const ServerView* hung_server_at(const State& state, const ServiceSpec& service,
   const ServerView& server = view->servers.at(name);
   if (server.idle || server.pending == Pending::None) return nullptr;
   if (stale_hold(state, name) || window_hold(state, name)) return nullptr;
-  return is_hung(state, service, name) ? &server : nullptr;
+  return is_hung(state, service, name) && !spares_other_models(state, name) ? &server : nullptr;
 }
 
 /// A client that tries again must not come back to the node, unless waiting would not change that.

@@ -4,6 +4,7 @@
 
 #include "core/health/hangs.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/next/runner_repair.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 
@@ -25,7 +26,8 @@ std::string passive_health_path(const ServiceSpec& service) {
 /// The gateway counts this as a death against the requests there, so a timeout is not enough.
 bool has_proven_hang(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  return is_unfit(node) && !is_gone(node) && is_hung(state, service, name);
+  return is_unfit(node) && !is_gone(node) && is_hung(state, service, name) &&
+         !spares_other_models(state, name);
 }
 
 /// The node serves, or will without an operator.

@@ -14,6 +14,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/restart_policy.h"
+#include "core/repair/next/runner_repair.h"
 #include "core/repair/next/start_steps.h"
 #include "core/repair/next/without_leader.h"
 #include "core/repair/node_version.h"
@@ -133,6 +134,9 @@ NextAct of_run(const State& state, const Run& run) {
   const StepProgress* step = step_of(run);
   if (run.origin != Origin::Repair)
     return {What::Repair, at, playbook + " is running; its step ends by " + time + "."};
+  if (ends_only_runner(state, run) && !of_held_restart(state, run))
+    return {What::Repair, at,
+            "Fettle replaces one model's hung runner, and restarts the node if that fails."};
   if (auto idle = of_idle_start(state, state.nodes.at(run.node), at)) return *std::move(idle);
   if (step != nullptr && step->means.does == Does::AwaitHealth) {
     return {What::Repair, at, "Fettle has restarted it, and waits for it until " + time + ".",

@@ -10,6 +10,7 @@
 #include "core/health/starts.h"
 #include "core/health/verdicts.h"
 #include "core/model/playbook_traits.h"
+#include "core/repair/next/runner_repair.h"
 #include "core/repair/next/start_steps.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
@@ -162,6 +163,7 @@ PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
   if (!is_hung(state, service, name) && !may_only_pause(state, service, node) &&
       standing_of(node) != Standing::Silent)
     return playbook;
+  try_runner_first(state, name, playbook);
   // The order to stop wakes a stopped process, which would first finish responses that nobody
   // reads.
   const bool stopped = activity_of(state, node).is == Activity::Stopped;

@@ -264,6 +264,20 @@ TEST(StoppedNode, AStoppedHelperBesideAnEngineThatGoesOnIsNone) {
   EXPECT_EQ(engine.run(300, kBusy), 0) << "a long prompt";
 }
 
+TEST(StoppedNode, AnotherModelsResponsesHideNoStoppedRunner) {
+  const auto hangs_after = [](int until_counters_stand) {
+    Engine engine;
+    engine.now.stopped_cpu = seconds(1);
+    engine.now.requests_run = true;
+    const Each serves = [](auto& one, int) { one.served_at = one.at; };
+    engine.run(until_counters_stand, kBusy, serves);
+    engine.stands().counters.limit = {};
+    return engine.run(300, kBusy, serves);
+  };
+  EXPECT_EQ(hangs_after(10), 20);
+  EXPECT_EQ(hangs_after(20), 0) << "the stopped process is not the one that counts";
+}
+
 TEST(StoppedNode, OneThatSignalsOnlyThrottleIsNone) {
   Engine engine;
   engine.now.canary_waits = true;

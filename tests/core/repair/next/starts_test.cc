@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/health/hang_limit.h"
+#include "core/repair/next/gateway_watches.h"
 #include "core/repair/next/next_act.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
@@ -540,6 +541,87 @@ TEST(Starts, ThatHaveEndedHideAScriptsWarningForOnlyAMinute) {
   host.waits(seconds(20));
   EXPECT_EQ(host.node("a").verdict, Verdict::Degraded);
   EXPECT_TRUE(host.node("a").incident) << host.node("a").reason;
+}
+
+TEST(PlannedStart, NamesAScriptProbeThatFails) {
+  Spec spec = slow_starters({"a"});
+  ProbeSpec script = spec.services[0].probes[0];
+  script.name = script.kind = "exec";
+  script.fault_class = FaultClass::Quality;
+  script.from = From::Host;
+  spec.services[0].probes.push_back(script);
+  Host host(spec);
+  host.crashes("a", StopSign::Stopped);
+  host.spawns("a", StopSign::Starting);
+  host.says("m2", "a",
+            {.question = script.question(),
+             .grade = Verdict::Down,
+             .outcome = Outcome::BadBody,
+             .host = {.text = "its probe `exec` ended with exit code 2: no GPU"}});
+  host.returns("a");
+  host.waits(minutes(3));
+  EXPECT_TRUE(host.node("a").reason.contains("no GPU")) << host.node("a").reason;
+  EXPECT_EQ(host.alerts_with("no GPU"), 1) << testing::PrintToString(host.heard);
+}
+
+struct HungRunner : testing::Test {
+  void hangs(bool one_runner = true) {
+    host.says("m2", "a",
+              {.question = kProcess,
+               .grade = Verdict::Down,
+               .outcome = Outcome::NoProgress,
+               .findings = {.one_runner = one_runner},
+               .host = {.life = 1, .start = host.start}});
+    host.waits(seconds(5));
+  }
+  void freeze() {
+    ASSERT_TRUE(
+        host.tell(command::Freeze{.service = "chat", .length = minutes(2), .by = "anna"}).ok);
+  }
+  [[nodiscard]] bool orders_runner() const {
+    return host.performed.back().input.contains(kOnlyRunner);
+  }
+  [[nodiscard]] bool ends_requests() const {
+    const State& state = host.engine.state();
+    return gateway_watch(state, state.spec.services[0]).nodes.at("a").hangs;
+  }
+
+  Host host{slow_starters({"a"})};
+};
+
+TEST_F(HungRunner, IsEndedAloneAndTheRestartFollowsIfThatFails) {
+  hangs();
+  EXPECT_TRUE(orders_runner());
+  EXPECT_EQ(host.alerts_with("hung runner"), 1) << testing::PrintToString(host.heard);
+  hangs(false);  // its model is missing now
+  EXPECT_FALSE(ends_requests());
+  host.restart_ends("a", {TaskState::Failed, "not served", {}});
+  host.waits(seconds(2));
+  EXPECT_EQ(host.restarts(), 2U);
+  EXPECT_FALSE(orders_runner());
+  EXPECT_FALSE(flag_option(host.performed.back().input, "again"));
+  EXPECT_FALSE(host.next().text.contains("runner"));
+}
+
+TEST_F(HungRunner, AFreezeHoldsBackEachOfTheTwoStops) {
+  freeze();
+  hangs();
+  EXPECT_EQ(host.restarts(), 0U);
+  EXPECT_FALSE(ends_requests());
+  host.until_restart();
+  ASSERT_TRUE(orders_runner());
+  freeze();
+  host.restart_ends("a", {TaskState::Failed, "not served", {}});
+  EXPECT_GE(host.until_restart(), 120);
+  EXPECT_EQ(host.restarts(), 2U);
+  EXPECT_FALSE(orders_runner());
+}
+
+TEST_F(HungRunner, AnyOtherHangGetsTheRestartAtOnce) {
+  hangs(false);
+  EXPECT_EQ(host.restarts(), 1U);
+  EXPECT_FALSE(orders_runner());
+  EXPECT_TRUE(ends_requests());
 }
 
 }  // namespace fettle::core::starts_test

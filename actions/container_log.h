@@ -1,0 +1,31 @@
+// ContainerLog: one read of a followed container's log. Docker's API has no cursor, so a position
+// is a time stamp, with the number of lines since then that were read already. Pure.
+#pragma once
+
+#include "io/host/log_lines.h"
+
+namespace fettle::actions {
+
+class ContainerLog {
+ public:
+  static constexpr std::size_t kLinesMax = 10'000;
+
+  /// Without a `position`, it begins at `started`.
+  ContainerLog(const std::string& position, core::WallTime started);
+
+  /// What to ask the runtime for.
+  [[nodiscard]] core::WallTime since() const { return since_; }
+  [[nodiscard]] std::size_t lines() const { return lines_; }
+  /// After a response that was too large. False: it cannot be less.
+  bool ask_for_less() { return (lines_ /= 10) > 0; }
+
+  [[nodiscard]] io::LogRead read(const std::string& body, const io::TakeLine& take) const;
+
+ private:
+  core::WallTime started_;
+  core::WallTime since_;
+  std::size_t known_ = 0;
+  std::size_t lines_ = kLinesMax;
+};
+
+}  // namespace fettle::actions
