@@ -260,6 +260,9 @@ bool probes_alike(const core::Spec& one, const core::Spec& other) {
 Status check_own_spec(const Settings& settings) {
   if (!settings.file) return {};
   const spec::Parsed parsed = parse_expected(settings);
+  for (const spec::Diagnostic& one : parsed.warnings) {
+    if (one.file == settings.file->name) std::fprintf(stderr, "%s\n", to_string(one).c_str());
+  }
   std::vector<std::string> lines;
   for (const spec::Diagnostic& one : parsed.diagnostics) {
     // Without a command, the services are named after their models.

@@ -145,5 +145,9 @@ inline constexpr std::uint32_t kGateStopTable = 6;
 /// A planned gap is bounded, partial losses are a warning, and an outage has users' error and gets
 /// updates (health/outages.h).
 inline constexpr std::uint32_t kGateOutageWatch = 6;
+/// The built-in restart first ends only a hung runner (repair/next/runner_repair.h).
+inline constexpr std::uint32_t kGateRunners = 6;
+/// The reason of a planned start names a script probe that fails (health/planned_stops.h).
+inline constexpr std::uint32_t kGateScriptsInStarts = 6;
 
 }  // namespace fettle::core
