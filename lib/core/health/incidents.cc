@@ -421,7 +421,6 @@ void update_outage(Applying& ap, const std::string& service) {
   Incident* outage = open_outage(ap.state, service);
   const std::string reported = reported_outage(ap.state, service);
   if (outage == nullptr && reported.empty() && somebody_serves(ap.state, service)) return;
-  if (outage == nullptr && is_service_paused(ap.state, service)) return;
   const Serving serving = serving_of(ap.state, service);
   const bool none_serves = serving.active > 0 && serving.serving == 0;
   const bool nobody = none_serves || !reported.empty();

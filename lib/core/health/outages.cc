@@ -50,6 +50,7 @@ void keep_user_error(State& state, IncidentId id, const std::string& key) {
 }  // namespace
 
 bool is_watch_off(const State& state, const std::string& service, bool none_serves) {
+  if (is_service_paused(state, service)) return true;
   return !none_serves && std::ranges::all_of(state.nodes, [&](const auto& entry) {
     const auto& [name, node] = entry;
     if (node.service != service || node.role != NodeRole::Active) return true;

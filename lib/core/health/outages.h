@@ -9,7 +9,8 @@
 namespace fettle::core {
 
 /// The only thing that turns the watch off: an operator has silenced each active node, or is at
-/// work on it. `none_serves`: no node gets traffic and responds, which is told all the same.
+/// work on it. `none_serves`: no node gets traffic and responds, which is told unless the service
+/// is in maintenance or has an intended stop.
 bool is_watch_off(const State& state, const std::string& service, bool none_serves);
 
 /// How long the node's start usually takes, or may take if none was watched.

@@ -183,6 +183,7 @@ struct DirectorWatch {
   /// service, `kind` is empty and nothing else is set.
   std::vector<std::string> compose{};
   GatewayWatch gateway{};  // only for that kind
+  bool paused = false;     // no node is meant to serve, so what fails now is no outage, also later
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 

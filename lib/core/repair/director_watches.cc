@@ -98,6 +98,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     if (discovers) watch.compose = service.discover.compose;
     watch.followed = followed_at(state, service, member);
     if (watch.kind == kGatewayKind) watch.gateway = gateway_watch(state, service);
+    watch.paused = is_service_paused(state, service.name);
     watch.outlier = outlier_of(service);
     watch.hang_after = service.hang_after;
     if (state.level >= kGateNoDeadEnd)

@@ -298,6 +298,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateNoDeadEnd, v.given_up_after, v.restarts);
   since(ar, kGateDiscovery, v.followed, v.compose);
   since(ar, kGateGateway, v.gateway);
+  since(ar, kGateStopTable, v.paused);
 }
 
 namespace command {

@@ -94,6 +94,12 @@ void OutageJudge::take_canary(NodeWork& node, Outcome outcome, Time at) {
 
 void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, bool logged,
                          const std::vector<std::string>& stalled, Time at) {
+  if (watch.paused) {
+    std::set<std::string> names;
+    for (const auto& [name, node] : nodes_) names.insert(name);
+    *this = {};
+    keep(names);
+  }
   hang_after_ = watch.hang_after > Duration{0} ? watch.hang_after : kHangAfter;
   if (servers_ != watch.servers) {
     servers_ = watch.servers;

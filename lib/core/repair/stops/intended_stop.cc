@@ -32,8 +32,9 @@ Time end_of_intended_stop(const State& state, const std::string& name, Time stop
 void note_intended_stop(Applying& ap, const Run& run) {
   const PlaybookSpec& playbook = playbook_of(ap.state, run);
   const StepSpec& step = playbook.steps.at(run.step);
-  if (playbook.intended_stop && stops_node(step) && !starts_node(step))
-    ap.state.nodes.at(run.node).intended_stop = ap.state.now;
+  if (!playbook.intended_stop || !stops_node(step) || starts_node(step)) return;
+  ap.state.nodes.at(run.node).intended_stop = ap.state.now;
+  ap.watches_changed = true;
 }
 
 void continue_intended_stop(Applying& ap, const std::string& name) {
@@ -46,6 +47,7 @@ void continue_intended_stop(Applying& ap, const std::string& name) {
     return;
   }
   node.intended_stop.reset();
+  ap.watches_changed = true;
   open_after_restart(ap, name, false);
   ap.news.nodes.insert(name);
   ap.touched.insert(node.service);
