@@ -25,6 +25,16 @@ TEST(Outage, HeadersAndCommentsAreNotService) {
       site.judge.judge(site.now).ends_with("requests failed or stood still within a minute"));
 }
 
+TEST(Outage, WhatFailsDuringMaintenanceIsNoneAfterIt) {
+  Site site;
+  site.serves("a");
+  site.watch.paused = true;
+  EXPECT_EQ(site.until_change(minutes(5), [&] { site.fails("a"); }), 0);
+  site.watch.paused = false;
+  EXPECT_EQ(site.until_change(minutes(5)), 0);
+  EXPECT_GT(site.until_change(minutes(2), [&] { site.fails("a"); }), 0);
+}
+
 TEST(Outage, ThreeClientsThatWaitForEverOutweighABusyPast) {
   Site site;
   site.until_change(minutes(1), [&] {
