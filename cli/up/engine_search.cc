@@ -95,6 +95,7 @@ void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listen
     return;
   }
   server.is_foreign = listener == nullptr;
+  server.is_exposed = listener != nullptr && !core::is_loopback(listener->address.host);
   // A descendant may have opened the port since the sockets were read.
   if (server.is_foreign && setup::read_listening("/proc/self") != sockets_) return;
   server.sleeps = io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
@@ -133,6 +134,12 @@ Findings EngineSearch::search(pid_t main) {
     if (!settings_.urls.empty() && all.servers.empty()) break;  // the named one comes first
   }
   if (urls.empty()) all.awaited = why_no_address(all.ports, guard_);
+  if (settings_.in_place && all.servers.empty() && urls.size() > 1 &&
+      std::ranges::count(all.ports, urls[0].address.port) == 0) {
+    all.awaited = "it listens at port " + std::to_string(urls[1].address.port) +
+                  ", but --in-place gave it " + std::to_string(urls[0].address.port) +
+                  ". Check that the command passes {port} on to the engine";
+  }
   if (all.servers.empty()) all.idle_for = idle_for(main);
   return all;
 }

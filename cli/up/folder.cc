@@ -128,8 +128,12 @@ Status Folder::lock() {
   if (fcntl(file.get(), F_SETLK, &whole) != 0) {
     if (errno != EACCES && errno != EAGAIN) return unusable(paths_, std::strerror(errno));
     const int holder = holder_of(paths_).value_or(0);
-    return fail(Code::Conflict, "Your `fettle up` runs already" +
-                                    (holder > 0 ? " (PID " + std::to_string(holder) + ")" : "") +
+    const std::string runs =
+        " runs already" + (holder > 0 ? " (PID " + std::to_string(holder) + ")" : "");
+    if (!paths_.name.empty())
+      return fail(Code::Conflict,
+                  paths_.name + runs + ". Stop it first, or choose another --name.");
+    return fail(Code::Conflict, "Your `fettle up`" + runs +
                                     ". Give each command a --name of its own. For a second one "
                                     "with URLs, set FETTLE_UP_DIR to another folder.");
   }

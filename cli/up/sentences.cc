@@ -229,6 +229,18 @@ std::string about_unwatched(const Server& engine, const std::vector<Server>& oth
       others.front().url() + " -- COMMAND`");
 }
 
+std::string about_exposed(const Server& engine, const Settings& settings) {
+  if (!settings.in_place || !engine.is_exposed) return "";
+  std::string text = "The engine is open to other hosts at port " +
+                     std::to_string(engine.address.port) +
+                     ", which bypasses the gateway. Let the command listen on 127.0.0.1.";
+  if (core::is_loopback(settings.listen.host)) {
+    text += " The gateway serves only this host: for clients on others, pass --listen 0.0.0.0:" +
+            std::to_string(settings.listen.port) + ".";
+  }
+  return text;
+}
+
 std::string about_replaced_program(const Settings& settings) {
   return "Fettle was upgraded or removed, and the old version still runs. When the engine may "
          "restart, " +

@@ -34,6 +34,9 @@ std::string summary(const Settings& settings, const Server& first);
 /// What the command runs that Fettle does not restart, and what to do. Empty: nothing.
 std::string about_unwatched(const Server& engine, const std::vector<Server>& others);
 
+/// Empty, unless the engine of --in-place still listens beyond loopback.
+std::string about_exposed(const Server& engine, const Settings& settings);
+
 std::string about_replaced_program(const Settings& settings);
 
 /// For an event of GET /v1/events. Empty: it is not worth a line.

@@ -204,6 +204,7 @@ class Session {
     }
     apply();
     warn("servers", about_unwatched(server, others));
+    warn("exposed", about_exposed(server, settings_));
     if (has_verdict_) note_service();
   }
 

@@ -78,22 +78,35 @@ int end_with(const Error& error) {
   return say(error);
 }
 
-/// Returns the exit code.
-Result<int> serve_in(Folder& folder, const Options& options, Settings& settings) {
+/// A unit goes on with the last good --file, since its files may be on a disk that is mounted late.
+/// Any other start fails, and keeps that file only for its receivers.
+Status read_files_again(const Options& options, const EngineRecord& record, Settings& settings) {
+  if (settings.is_unit && !options.file.empty()) settings.file_secrets = record.file_secrets;
+  Status read = read_named_files(options, settings.is_unit ? record.file : "", settings);
+  if (!read && !options.file.empty() && !record.file.empty()) {
+    settings.file = {options.file, record.file};
+    settings.file_secrets = record.file_secrets;
+  }
+  return read;
+}
+
+/// Returns the exit code. `is_unattended`: nobody may be reading, so wrong options are alerted too.
+Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
+                     Settings& settings) {
   const auto record = read_record(settings.paths);
   if (record) settings.engine_node = record->server.name;  // the host may have a new name
-  // Nobody reads the errors of a unit, and its files may be on a disk that is mounted late.
-  if (settings.is_unit && record && !options.file.empty())
-    settings.file_secrets = record->file_secrets;
-  if (settings.is_unit)
-    FETTLE_CHECK(read_named_files(options, record ? record->file : "", settings));
+  if (is_unattended)
+    FETTLE_CHECK(read_files_again(options, record.value_or(EngineRecord{}), settings));
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   FETTLE_TRY(programs.fettled, find_program("fettled"));
   FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
   FETTLE_CHECK(check_engine_port(settings));
   PortClaims claims;
-  if (options.in_place)
-    FETTLE_CHECK(move_engine(claims, options, record ? record->server.address.port : 0, settings));
+  if (options.in_place) {
+    const Status moved =
+        move_engine(claims, options, record ? record->server.address.port : 0, settings);
+    if (!moved) return is_unattended ? end_with(moved.error()) : say(moved.error());
+  }
   if (record) recall(*record, settings);
   FETTLE_CHECK(claim_fixed_ports(claims, settings));
   FETTLE_TRY(settings.web_ui,
@@ -124,7 +137,10 @@ Result<int> serve(const Common& common, Options options) {
     FETTLE_TRY(options, load_installed(options.name));
   }
   FETTLE_TRY(Settings settings, settings_of(options));
-  if (!settings.is_unit) FETTLE_CHECK(read_named_files(options, "", settings));
+  // A name that has run before may be started by cron or a container.
+  const bool is_unattended = settings.is_unit || (!options.install && !options.name.empty() &&
+                                                  read_record(settings.paths));
+  if (!is_unattended) FETTLE_CHECK(read_named_files(options, "", settings));
   if (options.install) {
     FETTLE_CHECK(try_ports(options, settings));
     FETTLE_CHECK(install(options, settings));
@@ -132,7 +148,7 @@ Result<int> serve(const Common& common, Options options) {
   }
   SharedState::get();
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));
-  const Result<int> served = serve_in(*folder, options, settings);
+  const Result<int> served = serve_in(*folder, options, is_unattended, settings);
   const int code = served ? *served : end_with(served.error());
   alert_of_end(settings);
   return code;

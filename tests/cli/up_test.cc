@@ -49,6 +49,17 @@ TEST(UpUrls, AreReadAsClientsWriteThem) {
                          "gpu3-2 http://gpu3:2", "ip6---1 http://[::1]:3"}));
 }
 
+TEST(UpAddresses, AMovedEngineBeyondLoopbackIsAWarning) {
+  Settings settings = kSettings;
+  const Server exposed{.address = {"127.0.0.1", 17800}, .is_exposed = true};
+  EXPECT_EQ(about_exposed(exposed, settings), "");
+  settings.in_place = InPlace{};
+  EXPECT_EQ(about_exposed({}, settings), "");
+  EXPECT_TRUE(about_exposed(exposed, settings).contains("--listen 0.0.0.0:8080"));
+  settings.listen.host = "0.0.0.0";
+  EXPECT_TRUE(about_exposed(exposed, settings).ends_with("listen on 127.0.0.1."));
+}
+
 TEST(UpAddresses, AWildcardIsNeverPrintedAsAUrl) {
   Settings settings = kSettings;
   settings.listen = {"0.0.0.0", 8080};

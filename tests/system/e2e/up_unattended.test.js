@@ -1,14 +1,14 @@
-// `fettle up -- COMMAND` when nobody reads its output: its own alerts, names, changes of the script and of the
-// file, and the loss of its folder. up_month.test.js has real engines under systemd.
+// `fettle up -- COMMAND` when nobody reads its output: its own alerts, names, changes of the script
+// and of the file, and the loss of its folder. up_month.test.js has real engines under systemd.
 'use strict';
 
 const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
-const { setTimeout: pause } = require('node:timers/promises');
-const { eventually } = require('../../support/js/eventually.js');
-const { freePort } = require('../../support/js/scene.js');
-const { WAIT_MS, story } = require('../../support/js/up_user.js');
+const {setTimeout: pause} = require('node:timers/promises');
+const {eventually} = require('../../support/js/eventually.js');
+const {freePort} = require('../../support/js/scene.js');
+const {WAIT_MS, story} = require('../../support/js/up_user.js');
 
 /** @typedef {import('../../support/js/up_user.js').User} User */
 /** @typedef {import('../../support/js/receiver.js').Receiver} Receiver */
@@ -22,59 +22,112 @@ const write = (user, text, name = 'start') => fs.writeFileSync(path.join(user.ho
 /** @type {(user: User) => boolean} */
 const killEngine = (user) => process.kill(user.processes(ENGINE)[0], 'SIGKILL');
 /** @type {(user: User, args: string[], pattern: RegExp) => Promise<void>} */
-const shows = (user, args, pattern) => eventually(async () => assert.match(await user.fettle(0, args), pattern));
+const shows = (user, args, pattern) =>
+    eventually(async () => assert.match(await user.fettle(0, args), pattern));
 /** @type {(receiver: Receiver, pattern: RegExp, ms?: number) => Promise<void>} */
-const hears = (receiver, pattern, ms) =>
-  eventually(() => assert.match(receiver.deliveries.map((one) => `${one.severity} ${one.text}`).join('\n'), pattern), ms);
+const hears = (receiver, pattern, ms) => eventually(
+    () => assert.match(
+        receiver.deliveries.map((one) => `${one.severity} ${one.text}`).join('\n'), pattern),
+    ms);
 
-story('failing starts are one alert, a good one resolves it, and only an end without an order alerts', async (user) => {
+story(
+    'failing starts are one alert, a good one resolves it, and only an end without an order alerts',
+    async (user) => {
+      const receiver = await user.receiver();
+      const run = () => user.up(['--receiver', receiver.url, ...SCRIPT]);
+      write(user, 'echo torch.OutOfMemoryError: CUDA out of memory $$; exit 7');
+      for (let i = 0; i < 3; i += 1) assert.strictEqual((await (await run()).ended()).end, 7);
+      await hears(
+          receiver, /^critical inference on .*exit code 7. Cause: the GPU ran out of memory.*$/);
+      write(user, `exec ${engine(await freePort())}`);
+      for (const signal of ['SIGHUP', 'SIGKILL', 'SIGTERM']) {
+        const up = await run();
+        await up.says(/An alert was sent/);
+        process.kill(up.pid, signal);
+        await up.ended();
+      }
+      await hears(
+          receiver,
+          /^.*\ninfo .*again.*\ncritical .*terminal was closed.*\ninfo .*\ncritical .*was killed.*\ninfo .*$/);
+      assert.strictEqual(
+          new Set(receiver.deliveries.map((one) => one.id.split('/')[1])).size, 3,
+          'each is resolved by its own ID');
+    });
+
+story(
+    'a named command keeps its history, and is tried again after a start that fails',
+    async (user) => {
+      const receiver = await user.receiver();
+      const run = () => user.up(
+          ['--name', 'chat', '--in-place', '--receiver', receiver.url, ...SCRIPT, '{port}']);
+      write(
+          user, `[ -e away ] && { echo error: CUDA out of memory; exit 1; }; exec ${engine('$1')}`);
+      const first = await run();
+      await first.says(/is healthy/);
+      process.kill(first.pid, 'SIGTERM');
+      await first.ended();
+      assert.match(
+          await user.fettle(3, ['status', '--name', 'chat']),
+          /No `fettle up --name chat` of yours runs/);
+      write(user, '', 'away');
+      await run();
+      await hears(receiver, /critical .*GPU ran out.*fettle --name chat incidents \d/, 2 * WAIT_MS);
+      const waiting = user.chat('hello');
+      fs.rmSync(path.join(user.home, 'away'));
+      await user.isWhole(waiting);
+      await shows(user, ['slo', '--output', 'json'], /"outages": ?[12]\b/);
+    });
+
+story('wrong options alert only at a name that has run before', async (user) => {
   const receiver = await user.receiver();
-  const run = () => user.up(['--receiver', receiver.url, ...SCRIPT]);
-  write(user, 'echo torch.OutOfMemoryError: CUDA out of memory $$; exit 7');
-  for (let i = 0; i < 3; i += 1) assert.strictEqual((await (await run()).ended()).end, 7);
-  await hears(receiver, /^critical inference on .*exit code 7. Cause: the GPU ran out of memory.*$/);
+  const named = ['--name', 'chat', '--file', 'own.yaml'];
   write(user, `exec ${engine(await freePort())}`);
-  for (const signal of ['SIGHUP', 'SIGKILL', 'SIGTERM']) {
-    const up = await run();
-    await up.says(/An alert was sent/);
-    process.kill(up.pid, signal);
-    await up.ended();
-  }
-  await hears(receiver, /^.*\ninfo .*again.*\ncritical .*terminal was closed.*\ninfo .*\ncritical .*was killed.*\ninfo .*$/);
-  assert.strictEqual(new Set(receiver.deliveries.map((one) => one.id.split('/')[1])).size, 3, 'each is resolved by its own ID');
-});
-
-story('a named command keeps its history, and is tried again after a start that fails', async (user) => {
-  const receiver = await user.receiver();
-  const run = () => user.up(['--name', 'chat', '--in-place', '--receiver', receiver.url, ...SCRIPT, '{port}']);
-  write(user, `[ -e away ] && { echo error: CUDA out of memory; exit 1; }; exec ${engine('$1')}`);
-  const first = await run();
+  fs.mkdirSync(path.join(user.home, 'secrets'));
+  write(user, receiver.url, 'secrets/hook');
+  write(
+      user,
+      'version: 2\nreceivers: [{name: own, kind: webhook, url_secret: hook}]\nroute: {receiver: own}\n',
+      'own.yaml');
+  assert.match(await user.fettle(2, ['up', ...named, '--in-place', ...SCRIPT]), /cannot move it/);
+  assert.deepStrictEqual(receiver.deliveries, []);
+  assert.match(await user.fettle(2, ['up', ...named, ...SCRIPT, '{port}']), /needs --in-place/);
+  const first = await user.up([...named, ...SCRIPT]);
   await first.says(/is healthy/);
   process.kill(first.pid, 'SIGTERM');
   await first.ended();
-  assert.match(await user.fettle(3, ['status', '--name', 'chat']), /No `fettle up --name chat` of yours runs/);
-  write(user, '', 'away');
-  await run();
-  await hears(receiver, /critical .*GPU ran out.*fettle --name chat incidents \d/, 2 * WAIT_MS);
-  const waiting = user.chat('hello');
-  fs.rmSync(path.join(user.home, 'away'));
-  await user.isWhole(waiting);
-  await shows(user, ['slo', '--output', 'json'], /"outages": ?[12]\b/);
+  write(user, 'version: 2\nmode: observ\n', 'own.yaml');
+  await user.fettle(2, ['up', ...named, ...SCRIPT]);
+  await hears(receiver, /^critical chat on .*own.yaml:2:7.*$/);
+});
+
+story('--in-place says that a script ignores {port}', async (user) => {
+  const port = await freePort();
+  write(user, `exec ${engine(port)}`);
+  const up = await user.up(['--in-place', ...SCRIPT, '{port}']);
+  await up.says(new RegExp(`listens at port ${port}, but --in-place gave it`));
 });
 
 story('two names run side by side, one of them without a gateway', async (user) => {
   const port = await freePort();
-  const bare = user.start(['up', '--name', 'bare', '--no-gateway', '--ui-port', String(await freePort()), '--', 'sh', '-c', `exec ${engine(port)}`]);
+  const bare = user.start([
+    'up', '--name', 'bare', '--no-gateway', '--ui-port', String(await freePort()), '--', 'sh', '-c',
+    `exec ${engine(port)}`
+  ]);
   await bare.says(/is healthy/);
   assert.deepStrictEqual(user.processes(/fettle-gateway/), []);
   killEngine(user);
   await bare.says(/Starting the engine again[^]*is healthy/);
   write(user, `exec ${engine(await freePort())}`);
   await (await user.up(['--name', 'chat', ...SCRIPT])).says(/is healthy/);
-  await shows(user, ['status'], new RegExp(`^bare: [^]*:${port}/v1[^]*\nchat: [^]*:${user.port}/v1. Model: reciter. Command: .sh ./start`));
+  await shows(
+      user, ['status'],
+      new RegExp(`^bare: [^]*:${port}/v1[^]*\nchat: [^]*:${
+          user.port}/v1. Model: reciter. Command: .sh ./start`));
   assert.match(await user.fettle(2, ['incidents']), /Add --name bare or --name chat/);
   await shows(user, ['--name', 'bare', 'incidents'], /bare-/);
-  assert.match(await user.fettle(4, ['up', '--name', 'chat', ...SCRIPT]), /runs already/);
+  assert.match(
+      await user.fettle(4, ['up', '--name', 'chat', ...SCRIPT]),
+      /^chat runs already.*Stop it first/);
   assert.match(await user.fettle(2, ['up', '--name', '../x', ...SCRIPT]), /is not valid/);
   assert.match(await user.fettle(2, ['up', '--name', 'new']), /Nothing is installed as new/);
   assert.match(await user.fettle(2, ['up', '--install', ...SCRIPT]), /needs --name/);
@@ -91,43 +144,49 @@ story('a new model and key are learned, and an edited file is reloaded', async (
   write(user, 'version: 2\nmode: enforc\n', 'own.yaml');
   await shows(user, ['status'], /last good file stays in force. own.yaml:2:[^]*only observes/);
   write(user, 'version: 2\n', 'own.yaml');
-  await eventually(async () => assert.doesNotMatch(await user.fettle(0, ['status']), /observes|last good/));
+  await eventually(
+      async () => assert.doesNotMatch(await user.fettle(0, ['status']), /observes|last good/));
   assert.deepStrictEqual(user.processes(ENGINE), first);
 
   write(user, `export VLLM_API_KEY=sk-new; exec ${engine(port, 'key=sk-new model=second')}`);
   await user.fettle(0, ['restart', 'inference']);
   await shows(user, ['status'], /Model: second[^]*inference is healthy/);
-  await user.isWhole(user.chat('hello', { model: 'second', headers: { authorization: 'Bearer sk-new' } }));
+  await user.isWhole(
+      user.chat('hello', {model: 'second', headers: {authorization: 'Bearer sk-new'}}));
   await eventually(() => user.fettle(0, ['doctor']));
 });
 
-story("a script's clean end is no crash, its second server is named, and so is the lack of a GPU", async (user) => {
-  const [receiver, port, second] = [await user.receiver(), await freePort(), await freePort()];
-  write(user, `echo warning: no usable GPU found; ${engine(port, '-ngl 99')} &
+story(
+    'a script\'s clean end is no crash, its second server is named, and so is the lack of a GPU',
+    async (user) => {
+      const [receiver, port, second] = [await user.receiver(), await freePort(), await freePort()];
+      write(user, `echo warning: no usable GPU found; ${engine(port, '-ngl 99')} &
     until [ -e go ]; do sleep 0.1; done; ${engine(second, 'model=embed')} &`);
-  const up = await user.up(['--receiver', receiver.url, ...SCRIPT]);
-  await up.says(/is healthy/);
-  const [pid] = user.processes(ENGINE);
-  write(user, '', 'go');
-  await up.says(new RegExp(`now watches process ${pid}`));
-  await shows(user, ['doctor'], new RegExp(`also\\s+serves\\s+http://127.0.0.1:${second}`));
-  await hears(receiver, /^warning .*runs on the CPU: -ngl asks for a GPU.*$/);
-  assert.doesNotMatch(up.output, /is down|engine again/);
-  process.kill(pid, 'SIGKILL');
-  await user.isWhole(user.chat('hello'));
-});
+      const up = await user.up(['--receiver', receiver.url, ...SCRIPT]);
+      await up.says(/is healthy/);
+      const [pid] = user.processes(ENGINE);
+      write(user, '', 'go');
+      await up.says(new RegExp(`now watches process ${pid}`));
+      await shows(user, ['doctor'], new RegExp(`also\\s+serves\\s+http://127.0.0.1:${second}`));
+      await hears(receiver, /^warning .*runs on the CPU: -ngl asks for a GPU.*$/);
+      assert.doesNotMatch(up.output, /is down|engine again/);
+      process.kill(pid, 'SIGKILL');
+      await user.isWhole(user.chat('hello'));
+    });
 
 story('no restart is promised for a port that the command does not own', async (user) => {
-  const server = await user.server({ later: true });
+  const server = await user.server({later: true});
   const up = await user.up([server.url, '--', 'sleep', '600']);
   await up.says(/Waiting for the engine/);
   await server.start();
   await up.says(/No process of the command owns[^]*does not restart it/);
 });
 
-story("a killed engine's shared memory is freed", async (user) => {
-  const [tracked, mapped, model] = ['own-', 'sgl_shm_', 'model-'].map((prefix) => `/dev/shm/${prefix}${process.pid}`);
-  user.scene.atEnd(() => [tracked, mapped, model].forEach((file) => fs.rmSync(file, { force: true })));
+story('a killed engine\'s shared memory is freed', async (user) => {
+  const [tracked, mapped, model] =
+      ['own-', 'sgl_shm_', 'model-'].map((prefix) => `/dev/shm/${prefix}${process.pid}`);
+  user.scene.atEnd(
+      () => [tracked, mapped, model].forEach((file) => fs.rmSync(file, {force: true})));
   write(user, `import mmap, os, subprocess
 from multiprocessing.shared_memory import SharedMemory
 held = [SharedMemory("${path.basename(tracked)}", True, 8)]
@@ -139,7 +198,7 @@ print("mapped", flush=True)
 subprocess.run(["sleep", "600"])`);
   const up = await user.up(['--', '/usr/bin/python3', './start']);
   await up.says(/mapped/);
-  await pause(11000); // nothing announces the readings of its maps, which are 5 s apart
+  await pause(11000);  // nothing announces the readings of its maps, which are 5 s apart
   process.kill(user.processes(/python3 \.\/start/)[0], 'SIGKILL');
   await up.ended();
   assert.deepStrictEqual([tracked, mapped, model].filter((file) => fs.existsSync(file)), [model]);
@@ -150,7 +209,7 @@ story('a removed folder cuts no stream, and repairs go on', async (user) => {
   const up = await user.up(SCRIPT);
   await up.says(/now go on/);
   const chat = await user.heldChat();
-  fs.rmSync(user.folder, { recursive: true, maxRetries: 3 });
+  fs.rmSync(user.folder, {recursive: true, maxRetries: 3});
   await up.says(/made anew[^]*is healthy/);
   await shows(user, ['status'], /inference is healthy/);
   killEngine(user);
@@ -161,7 +220,7 @@ story('a removed package is named, and its programs are still started again', as
   write(user, `exec ${engine(await freePort())}`);
   const up = await user.up(SCRIPT);
   await up.says(/is healthy/);
-  fs.rmSync(user.bin, { recursive: true });
+  fs.rmSync(user.bin, {recursive: true});
   await up.says(/upgraded or removed/);
   process.kill(user.children('/fettled')[0], 'SIGKILL');
   killEngine(user);
@@ -186,9 +245,14 @@ story('a long pause ends nothing, and a frozen fettled is replaced', async (user
 
 story('an idle first start is reported, and one that works is not', async (user) => {
   const receiver = await user.receiver();
-  const run = async (/** @type {string} */ name, /** @type {string} */ script) =>
-    user.start(['up', '--name', name, '--ui-port', String(await freePort()), '--receiver', receiver.url, '--', 'sh', '-c', script]);
-  await (await run('works', 'while :; do dd if=/dev/zero of=model bs=1M count=8 conv=fsync 2>&-; sleep 10; done')).says(/Waiting/);
+  const run = async (/** @type {string} */ name, /** @type {string} */ script) => user.start([
+    'up', '--name', name, '--ui-port', String(await freePort()), '--receiver', receiver.url, '--',
+    'sh', '-c', script
+  ]);
+  await (await run(
+             'works',
+             'while :; do dd if=/dev/zero of=model bs=1M count=8 conv=fsync 2>&-; sleep 10; done'))
+      .says(/Waiting/);
   await run('idles', 'sleep 600');
   await hears(receiver, /^critical idles on .*are idle.*$/, 3 * WAIT_MS);
 });
