@@ -89,7 +89,7 @@ _fettle() {
     ['fettle why']='@nodes'
   )
   local -A options=(
-    ['fettle']='-h --help --socket --server --token-file --ca --output --version'
+    ['fettle']='-h --help --socket --name --server --token-file --ca --output --version'
     ['fettle accept']='--reason'
     ['fettle ack']='--reason'
     ['fettle apply']='-f --file --prune --force --dry-run'
@@ -99,7 +99,7 @@ _fettle() {
     ['fettle cert revoke']='--except --file --reason'
     ['fettle diff']='-f --file'
     ['fettle doctor']='--through'
-    ['fettle drain']='--reason --no-wait --timeout'
+    ['fettle drain']='--reason --no-wait --force --timeout'
     ['fettle drill report']='--follow'
     ['fettle drill start']='--reason --node --no-wait'
     ['fettle drill stop']='--reason'
@@ -119,7 +119,7 @@ _fettle() {
     ['fettle release']='--dry-run --logs --keep --config --data-dir'
     ['fettle requests']='--end --service --node --result --limit'
     ['fettle resolve']='--reason'
-    ['fettle restart']='--reason --force --no-wait'
+    ['fettle restart']='--reason --force --cut-requests --no-wait'
     ['fettle restore']='--reason --no-wait --force'
     ['fettle resume']='--reason --no-wait'
     ['fettle retry']='--reason --no-wait'
@@ -139,11 +139,12 @@ _fettle() {
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
-    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose'
+    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose --name --install --in-place --no-gateway'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
     ['fettle --socket']='@files'
+    ['fettle --name']='@none'
     ['fettle --server']='@none'
     ['fettle --token-file']='@files'
     ['fettle --ca']='@none'
@@ -261,6 +262,7 @@ _fettle() {
     ['fettle up --ui-listen']='@none'
     ['fettle up --gateway-memory']='@none'
     ['fettle up --access-log']='@files'
+    ['fettle up --name']='@none'
     ['fettle validate -f']='@files'
     ['fettle validate --file']='@files'
   )

@@ -98,7 +98,9 @@ bool is_stopped_by_plan(const State& state, const std::string& name) {
            step.attempt > 0;
   };
   const auto has_stopped = [&](const Run& run) {
-    return run.planned && std::ranges::any_of(run.steps, stops);
+    const bool is_triggered =
+        run.initiator == Initiator::Trigger || run.initiator == Initiator::Protective;
+    return (run.planned || is_triggered) && std::ranges::any_of(run.steps, stops);
   };
   return state.level >= kGateTriggers && (is_held_stopped(state.nodes.at(name)) ||
                                           std::ranges::any_of(runs_at(state, name), has_stopped));
