@@ -1,10 +1,12 @@
 // The part of Exchange that takes responses to the client, and ends the request.
 #include <algorithm>
+#include <cstring>
 #include <ranges>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "gateway/formats/adapter.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/exchange.h"
@@ -396,6 +398,24 @@ void Exchange::client_left() {
   finish(in_vain || is_unserved ? std::optional(why) : std::nullopt, AttemptEnd::Left);
 }
 
+/// A node's error message, up to where it repeats a piece of the request's body. That of a body
+/// which cannot be searched quickly is left out.
+static std::string without_echo(std::string message, const Request& request) {
+  constexpr std::size_t kPieceBytes = 12;
+  constexpr std::size_t kStep = 4;
+  constexpr std::size_t kSearchedBytesMax = std::size_t{256} * 1024;
+  const std::string_view body = request.body;
+  if (!request.whole || body.empty() || body.size() > kSearchedBytesMax) return "";
+  const std::size_t last = message.size() - std::min(message.size(), kPieceBytes);
+  for (std::size_t at = 0; at < last + kStep; at += kStep) {
+    const std::string_view piece =
+        std::string_view(message).substr(std::min(at, last), kPieceBytes);
+    if (memmem(body.data(), body.size(), piece.data(), piece.size()) != nullptr)
+      return beginning(std::move(message), at - std::min(at, kStep));
+  }
+  return message;
+}
+
 void Exchange::describe_loss(RescueReport& report) {
   report.inference = request_.route.is == Route::Is::Inference;
   report.model = stable_hash(request_.facts.model);
@@ -413,6 +433,7 @@ void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
   if (lost) rescue_->result = *lost;
   if (rescue_) rescue_->origin = origin_;
   if (lost) describe_loss(*rescue_);
+  if (rescue_) rescue_->error = lost ? without_echo(std::move(rescue_->error), request_) : "";
   trace_->finish(stream_.answer(), rescue_, open_attempts == AttemptEnd::Left, origin_.bytes);
   state_ = State::Done;
   request_.kept.set(0);

@@ -51,7 +51,10 @@ void Replay::begin_turn(const Attempt& attempt, Duration lead) {
 }
 
 bool Replay::has_judged(const Attempt& attempt, const Fault& fault) const {
-  return judged_.lock().get() == &fault && parts_.contains(attempt.id);
+  // Until a check confirms a crash, each error of the dying engine can bring a new fault.
+  const auto judged = judged_.lock();
+  return judged && (judged.get() == &fault || judged->is == Fault::Is::Death) &&
+         parts_.contains(attempt.id);
 }
 
 void Replay::judge(const std::vector<const Attempt*>& replays,

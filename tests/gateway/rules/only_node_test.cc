@@ -76,6 +76,23 @@ TEST(OnlyNode, OnlyTheRequestThatCrashesItIsBannedWhereverThatStandsInTheLine) {
   }
 }
 
+TEST(OnlyNode, ABystanderStaysOneIfItsErrorComesAMomentLater) {
+  Rig gateway({"a"});
+  const Client& other = gateway.ask(chat("other", false));
+  gateway.pass(seconds(40));
+  const Client& fatal = gateway.ask(chat("fatal", false));
+  gateway.kill("a");
+  come_back(gateway);
+  until_sent(gateway, "fatal");
+  for (int left = 2; left > 0; --left) {
+    ASSERT_EQ(std::ssize(gateway.open_at("a")), left);
+    gateway.open_at("a").back()->respond(500, R"({"error":"EngineCore encountered an issue"})");
+    gateway.pass(kTick);
+  }
+  EXPECT_EQ(fatal.error(), "fatal");
+  EXPECT_FALSE(other.ended);
+}
+
 TEST(OnlyNode, TheRequestAtTheOnsetOfAHangGoesLast) {
   Rig gateway({"a"});
   const Client& fatal = gateway.ask(chat("fatal"));

@@ -209,7 +209,9 @@ story('a removed folder cuts no stream, and repairs go on', async (user) => {
   const up = await user.up(SCRIPT);
   await up.says(/now go on/);
   const chat = await user.heldChat();
-  fs.rmSync(user.folder, {recursive: true, maxRetries: 3});
+  // `fettle up` makes the folder anew at once, so a removal file by file would race with that.
+  fs.renameSync(user.folder, `${user.folder}.old`);
+  fs.rmSync(`${user.folder}.old`, {recursive: true});
   await up.says(/made anew[^]*is healthy/);
   await shows(user, ['status'], /inference is healthy/);
   killEngine(user);
