@@ -4,50 +4,21 @@
 // answer that lacks what is to be read, is BadBody; 401, 403, 404 and 429 are about our question,
 // not the node's health: "could not look". A kept connection that the node's side closes raises the
 // alarm.
+// One that posts is a canary (canary/own_canary.h).
 #include <utility>
 
-#include "base/text.h"
 #include "probes/asker.h"
 #include "probes/canary/model_list.h"
-#include "probes/json_place.h"
+#include "probes/canary/own_canary.h"
+#include "probes/http_readings.h"
 
 namespace fettle::probes {
 namespace {
 
-/// What to read of an answer, by the readings' names.
-struct Wanted {
-  core::Texts json;     // places in its body
-  core::Texts headers;  // in lower case
-};
-
-/// Adds what is wanted to the readings. Says what is missing, or nothing.
-std::string read(const io::HttpAnswer& answer, const Wanted& wanted, core::Values& readings) {
-  std::string missing;
-  for (const auto& [name, header] : wanted.headers) {
-    const auto found = answer.headers.find(header);
-    if (found == answer.headers.end()) {
-      missing = "its response has no header " + header;
-    } else {
-      readings[name] = found->second;
-    }
-  }
-  if (wanted.json.empty()) return missing;
-  const auto body = nlohmann::json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
-  if (body.is_discarded()) return "its body is not JSON";
-  for (const auto& [name, place] : wanted.json) {
-    if (auto value = value_at(body, place)) {
-      readings[name] = *std::move(value);
-    } else {
-      missing = "its body has no value at " + place;
-    }
-  }
-  return missing;
-}
-
 class HttpProbe final : public Probe {
  public:
-  HttpProbe(const Target& target, std::string path, Wanted wanted, ProbeContext& context)
-      : path_(std::move(path)), wanted_(std::move(wanted)), asker_(target, context) {
+  HttpProbe(const Target& target, std::string path, core::Options options, ProbeContext& context)
+      : path_(std::move(path)), options_(std::move(options)), asker_(target, context) {
     asker_.connection().set_on_idle_closed([this] {
       if (on_alarm_) on_alarm_();
     });
@@ -66,13 +37,11 @@ class HttpProbe final : public Probe {
  private:
   void judge(const io::HttpAnswer& answer) {
     const int status = answer.status;
-    core::Values readings{{"status", double(status)}, {"text", answer.body}};
-    const std::string missing = read(answer, wanted_, readings);
+    Look read = read_response(answer, options_);
+    core::Values& readings = read.readings;
     core::Outcome outcome = core::Outcome::BadStatus;
     if (is_about_our_question(status)) outcome = core::Outcome::CannotProbe;
-    if (status >= 200 && status < 300) {
-      outcome = missing.empty() ? core::Outcome::Pass : core::Outcome::BadBody;
-    }
+    if (status >= 200 && status < 300) outcome = read.outcome;
     const bool lacks = outcome == core::Outcome::BadBody;
     if (lacks && path_.ends_with("/models")) {
       const auto list = parse_model_list(answer.body);
@@ -80,12 +49,12 @@ class HttpProbe final : public Probe {
         return asker_.look().answer(core::Outcome::WrongModel, kListsNoModel, std::move(readings));
       }
     }
-    asker_.look().answer(outcome, lacks ? missing : "status " + std::to_string(status),
+    asker_.look().answer(outcome, lacks ? read.detail : "status " + std::to_string(status),
                          std::move(readings));
   }
 
   std::string path_;
-  Wanted wanted_;
+  core::Options options_;
   Asker asker_;
 };
 
@@ -94,10 +63,8 @@ class HttpProbe final : public Probe {
 Result<std::unique_ptr<Probe>> make_http(const core::ProbeSpec& spec, const Target& target,
                                          ProbeContext& context) {
   const std::string path = core::text_option(spec.options, "path");
-  Wanted wanted{core::texts_option(spec.options, "json"),
-                core::texts_option(spec.options, "header")};
-  for (auto& [name, header] : wanted.headers) header = lower_case(header);
-  return std::make_unique<HttpProbe>(target, path.empty() ? "/health" : path, std::move(wanted),
+  if (core::is_canary(spec.question())) return make_own_canary(spec, target, context);
+  return std::make_unique<HttpProbe>(target, path.empty() ? "/health" : path, spec.options,
                                      context);
 }
 

@@ -212,7 +212,7 @@ class ProcessProbe final : public Probe {
     sample.requests_run = users.running > 0;
     sample.requests_wait = users.unanswered > 0;
     sample.served_at = users.activity.served_at;
-    sample.longest_response = users.activity.longest_response;
+    sample.work = users.activity.work;
     // A frozen server fails its health probe, so it gets no canary that could wait there.
     const core::CanaryHints hints = node_.hints();
     sample.work_reported = hints.has_work || (sample.stopped_cpu && hints.must_prove);

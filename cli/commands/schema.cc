@@ -10,6 +10,7 @@
 #include "spec/common_keys.h"
 #include "spec/old_forms.h"
 #include "spec/parse.h"
+#include "spec/profile_keys.h"
 
 namespace fettle::cli {
 namespace {
@@ -336,8 +337,18 @@ void add_old_forms(ordered_json& service) {
 
 int print_schema() {
   const ordered_json probes = {{"type", "array"}, {"items", object_of(core::ProbeSpec{}, "name")}};
-  const ordered_json engine =
-      closed({{"name", {{"type", "string"}}}, {"probes", probes}}, {"name", "probes"});
+  const auto map_with = [](const std::vector<OptionSpec>& keys, ordered_json required) {
+    ordered_json properties = ordered_json::object();
+    add_options({.options = keys}, properties, required);
+    return closed(std::move(properties), std::move(required));
+  };
+  const ordered_json test = map_with(spec::response_test_keys(), ordered_json::array());
+  ordered_json sign = test;
+  sign["properties"].update({{"rank", {{"type", "integer"}}}, {"and", test}, {"unless", test}});
+  ordered_json engine = map_with(spec::profile_keys(), ordered_json::array({"name", "probes"}));
+  engine["properties"].update({{"name", {{"type", "string"}}},
+                               {"probes", probes},
+                               {"recognize", {{"type", "array"}, {"items", sign}}}});
   ordered_json schema =
       closed({{"version", {{"enum", {1, 2}}}},
               {"services", list_of<core::ServiceSpec>("what is watched and healed")},

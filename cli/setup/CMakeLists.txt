@@ -1,7 +1,7 @@
 # `fettle setup`. The first library decides and is pure; the second looks at the host and acts.
 fettle_library(proposal
-  SOURCES access_advice.cc advice.cc cluster.cc containers.cc deaths.cc engines.cc first_balancer.cc gateway.cc
-    engine_ports.cc haproxy.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc words.cc yaml.cc
+  SOURCES access_advice.cc advice.cc cluster.cc containers.cc coverage.cc deaths.cc engines.cc first_balancer.cc gateway.cc
+    engine_ports.cc haproxy.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc signs.cc words.cc yaml.cc
     compose/compose_plan.cc edit/compose_file.cc edit/connection.cc edit/splice.cc
     membership/config_edits.cc membership/model_match.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)

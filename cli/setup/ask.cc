@@ -27,10 +27,12 @@ NoResponse no_response_of(const io::HttpFailure& failure) {
 class Interview {
  public:
   Interview(io::Loop& loop, TlsClient& client, const Servers::value_type& server,
-            std::string api_key, std::function<void(Reached)> done)
+            std::string api_key, const spec::Engines& engines, std::function<void(Reached)> done)
       : address_(server.first),
         options_(server.second),
         api_key_(std::move(api_key)),
+        engines_(engines),
+        questions_(questions(engines)),
         client_(client),
         connection_(loop),
         done_(std::move(done)) {
@@ -74,9 +76,10 @@ class Interview {
   }
 
   void ask(std::size_t question) {
-    while (question < kQuestions.size() && !is_asked(kQuestions[question], answers_)) ++question;
-    if (question == kQuestions.size()) return finish();
-    io::HttpRequest request{.path = kQuestions[question], .host = to_string(address_)};
+    while (question < questions_.size() && !is_asked(questions_[question], answers_, engines_))
+      ++question;
+    if (question == questions_.size()) return finish();
+    io::HttpRequest request{.path = questions_[question], .host = to_string(address_)};
     if (!api_key_.empty() && way_ != Way::Unverified) {
       request.headers["Authorization"] = "Bearer " + api_key_;
     }
@@ -89,10 +92,11 @@ class Interview {
       Answer answer{got->status, std::move(got->body)};
       if (question == 0 && way_ == Way::Plain && asks_for_tls(answer)) return verify();
       if (question == 0 && way_ != Way::Plain) speaks_tls();
-      answers_[kQuestions[question]] = std::move(answer);
+      answers_[questions_[question]] = std::move(answer);
     } else if (answers_.empty()) {
       return try_next_way(std::get<io::HttpFailure>(result));
     } else if (std::get<io::HttpFailure>(result).timeout) {
+      is_cut_short_ = true;
       return finish();
     }
     ask(question + 1);
@@ -119,7 +123,10 @@ class Interview {
   }
 
   void finish() {
-    Identity identity = identify(std::exchange(answers_, {}));
+    Identity identity = identify(std::exchange(answers_, {}), engines_);
+    // The paths that were not asked may have shown more.
+    if (is_cut_short_ && identity.engine.empty() && identity.health_path.empty())
+      identity.starting = true;
     identity.tls = tls_;
     identity.no_response = no_response_;
     const std::string accepted = io::to_string(io::each_of(at_).front());
@@ -129,6 +136,9 @@ class Interview {
   core::Address address_;
   ServerOptions options_;
   std::string api_key_;
+  const spec::Engines& engines_;
+  Words questions_;
+  bool is_cut_short_ = false;
   TlsClient& client_;
   io::SockAddress at_;
   Way way_ = Way::Plain;
@@ -177,7 +187,8 @@ Result<std::string> ask_haproxy(const std::string& socket, const std::string& co
   return answer;
 }
 
-std::map<core::Address, Reached> ask_servers(const Servers& servers, const std::string& api_key) {
+std::map<core::Address, Reached> ask_servers(const Servers& servers, const std::string& api_key,
+                                             const spec::Engines& engines) {
   std::map<core::Address, Reached> reached;
   if (servers.empty()) return reached;
   io::Loop loop;
@@ -188,11 +199,12 @@ std::map<core::Address, Reached> ask_servers(const Servers& servers, const std::
   std::function<void()> begin_next = [&] {
     if (next == servers.end()) return;
     const Servers::value_type& server = *next++;
-    interviews.emplace_back(loop, tls, server, api_key, [&, address = server.first](Reached one) {
-      reached[address] = std::move(one);
-      if (reached.size() == servers.size()) loop.stop();
-      begin_next();
-    });
+    interviews.emplace_back(loop, tls, server, api_key, engines,
+                            [&, address = server.first](Reached one) {
+                              reached[address] = std::move(one);
+                              if (reached.size() == servers.size()) loop.stop();
+                              begin_next();
+                            });
     interviews.back().begin(resolver);
   };
   for (std::size_t i = 0; i < kAtOnceMax; ++i) begin_next();

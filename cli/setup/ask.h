@@ -20,10 +20,11 @@ struct Reached {
 /// With the options of each one's `server` line at HAProxy, if it has one.
 using Servers = std::map<core::Address, ServerOptions>;
 
-/// Asks each server kQuestions, many servers at a time. It uses TLS where the options say so, or
-/// where the server does not take plain HTTP. `api_key` is sent as a bearer token, unless it is
+/// Asks each server the questions(), many servers at a time. It uses TLS where the options say so,
+/// or where the server does not take plain HTTP. `api_key` is sent as a bearer token, unless it is
 /// empty or the server's certificate was not verified.
-std::map<core::Address, Reached> ask_servers(const Servers& servers,
-                                             const std::string& api_key = "");
+std::map<core::Address, Reached> ask_servers(
+    const Servers& servers, const std::string& api_key = "",
+    const spec::Engines& engines = spec::builtin_engines());
 
 }  // namespace fettle::cli::setup

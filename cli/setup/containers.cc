@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/setup/engine_ports.h"
 #include "core/model/ip_range.h"
+#include "spec/engines.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -104,25 +105,23 @@ bool is_monitor_of(int pid, const ProcessTable& processes, const Container& cont
 /// The port of `--port`, else the engine's default, unless it is seen to listen at another one.
 /// Absent: it runs no known engine.
 std::optional<std::uint16_t> engine_port(const Container& container) {
-  static const std::vector<std::pair<std::string, std::uint16_t>> kDefaults{
-      {"triton", 8000},  {"text-generation", 80}, {"sglang", 30000},   {"llama-server", 8080},
-      {"ollama", 11434}, {"vllm", 8000},          {"llama-swap", 8080}};
   const std::string text = lower_case(command_and_image(container));
-  const auto engine = std::ranges::find_if(kDefaults, [&](const auto& one) {
-    return one.first == "llama-server" ? names_llama_server(text) : text.contains(one.first);
-  });
-  if (engine == kDefaults.end()) return std::nullopt;
+  const spec::Engine& engine = spec::profile_of(engine_named_in(text));
+  const std::uint16_t usual = engine.container_port == 0 && !engine.ports.empty()
+                                  ? engine.ports.front()
+                                  : engine.container_port;
+  if (usual == 0) return std::nullopt;
   const Words words = split(text, " =");
   for (std::size_t i = 1; i < words.size(); ++i) {
     if (!has({"--port", "--http-port"}, words[i - 1])) continue;
     const auto named = core::parse_address("host:" + words[i]);
     return named ? std::optional(named->port) : std::nullopt;
   }
-  if (container.listening.contains(engine->second)) return engine->second;
+  if (container.listening.contains(usual)) return usual;
   for (const std::uint16_t port : container.listening) {
     if (may_be_engine({.address = {"", port}, .command = text})) return port;
   }
-  return engine->second;
+  return usual;
 }
 
 /// The host's addresses for what `listed` means inside `from`: one for each container of that name.

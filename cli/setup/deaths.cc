@@ -62,8 +62,12 @@ std::vector<Death> play_deaths(const Plan& plan) {
   }
   std::multimap<std::size_t, std::string> by_place;
   for (const Service& service : plan.services) {
-    for (std::size_t i = 0; i < service.nodes.size(); ++i)
-      by_place.emplace(i, service.nodes[i].name);
+    for (std::size_t i = 0; i < service.nodes.size(); ++i) {
+      // The simulation begins with a node whose probes pass. Of a generic one, that is a guess.
+      const Identity& is = service.nodes[i].asked.identity;
+      if (service.identity.engine != "generic" || (is.answers && !is.starting))
+        by_place.emplace(i, service.nodes[i].name);
+    }
   }
   std::vector<Death> deaths;
   for (const auto& [place, node] : by_place) {

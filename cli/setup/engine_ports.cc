@@ -2,72 +2,64 @@
 
 #include <algorithm>
 
-#include "base/llama_command.h"
 #include "base/text.h"
-#include "spec/addresses.h"
+#include "spec/engines.h"
 
 namespace fettle::cli::setup {
 namespace {
 
-/// The programs that can serve a model by themselves and speak only HTTP.
-enum class ServerProgram : std::uint8_t {
-  Other,
-  LlamaServer,
-  LlamaRouter,
-  Ollama,
-  LlamaSwap,
-  LmStudio
-};
-
-/// A program's file may have a suffix, as in `llama-server-cuda` or `ollama-linux-amd64`.
-ServerProgram server_program_of(const Listener& listener) {
+/// The profile of a program that can serve a model by itself and speaks only HTTP. Empty: none.
+std::string http_program_of(const Listener& listener) {
   const Words words = split(listener.command, " =");
-  if (words.empty()) return ServerProgram::Other;
-  const std::string name = lower_case(words.front().substr(words.front().rfind('/') + 1));
-  const auto has_any = [&](const Words& wanted) {
-    return std::ranges::find_first_of(words, wanted) != words.end();
-  };
-  if (is_llama_server(name, words.size() > 1 ? words[1] : "")) {
-    const bool has_model = has_any({"-m", "--model", "-mu", "--model-url", "-hf", "-hfr",
-                                    "--hf-repo", "-dr", "--docker-repo"});
-    return has_model ? ServerProgram::LlamaServer : ServerProgram::LlamaRouter;
-  }
-  if (name.starts_with("ollama") && has_any({"serve", "start"})) return ServerProgram::Ollama;
-  if (name.starts_with("llama-swap")) return ServerProgram::LlamaSwap;
-  if (name.starts_with("lm-studio") || name == "llmster") return ServerProgram::LmStudio;
-  return ServerProgram::Other;
+  if (words.empty()) return "";
+  const std::string engine = spec::engine_started_by(words[0], words.size() > 1 ? words[1] : "");
+  return spec::profile_of(engine).only_http ? engine : "";
 }
 
-/// A script may start one server in the background and then become another with `exec`. So a
-/// llama-server with a model has no children of its own, and only a swapper starts an Ollama.
+/// It is no router.
+bool is_llama_server_with_model(const Listener& listener) {
+  const Words words = split(listener.command, " =");
+  const Words flags{"-m",   "--model",   "-mu", "--model-url",  "-hf",
+                    "-hfr", "--hf-repo", "-dr", "--docker-repo"};
+  return http_program_of(listener) == "llamacpp" &&
+         std::ranges::find_first_of(words, flags) != words.end();
+}
+
+/// A script may start one server in the background and then become another with `exec`. So a server
+/// with a fixed model has no children of its own, and only a swapper starts an Ollama.
 bool is_managed_by(const Listener& listener, const Listener& ancestor) {
   if (!is_started_by(listener, ancestor)) return false;
-  const ServerProgram parent = server_program_of(ancestor);
-  if (parent == ServerProgram::Other || parent == ServerProgram::LlamaServer) return false;
-  return parent == ServerProgram::LlamaSwap || server_program_of(listener) != ServerProgram::Ollama;
+  const std::string parent = http_program_of(ancestor);
+  if (parent.empty() || spec::profile_of(parent).judges_work ||
+      is_llama_server_with_model(ancestor))
+    return false;
+  return parent == "generic" || http_program_of(listener) != "ollama";
 }
 
 bool is_parent_of_llama_server(const Listener& listener, const Listener& child) {
   return !child.ancestors.empty() && has(listener.pids, child.ancestors.front()) &&
-         server_program_of(child) == ServerProgram::LlamaServer &&
-         server_program_of(listener) == ServerProgram::Other && !is_proxy(listener.command) &&
-         !names_engine(listener.command);
+         is_llama_server_with_model(child) && http_program_of(listener).empty() &&
+         !is_proxy(listener.command) && !names_chat_engine(listener.command);
 }
 
 }  // namespace
+
+std::set<std::uint16_t> usual_ports() {
+  std::set<std::uint16_t> ports;
+  for (const auto& [name, engine] : spec::builtin_engines())
+    ports.insert(engine.ports.begin(), engine.ports.end());
+  return ports;
+}
 
 bool may_be_engine(const Listener& listener) {
   if (listener.command.empty() || is_proxy(listener.command)) return false;
   const std::uint16_t number = listener.address.port;
   const std::string port = std::to_string(number);
-  const ServerProgram program = server_program_of(listener);
-  if (program == ServerProgram::LmStudio) {
-    const Words control_ports{"41343", "52993", "16141", "39414", "22931"};  // for `lms`
-    return !has(control_ports, port);
-  }
-  if (program != ServerProgram::Other || number == listener.configured_port) return true;
+  if (const std::string program = http_program_of(listener); !program.empty())
+    return std::ranges::count(spec::profile_of(program).other_ports, number) == 0;
+  if (number == listener.configured_port) return true;
   if (has({"80", "3000", "8080"}, port)) return names_engine(listener.command);
-  if (std::ranges::count(spec::kUsualPorts, number, &spec::UsualPort::port) > 0) return true;
+  if (usual_ports().contains(number)) return true;
   const std::string command = joined(split(listener.command, " ="), " ") + " ";
   return names_engine(command) && (command.contains(" --port " + port + " ") ||
                                    command.contains(" --http-port " + port + " "));

@@ -12,6 +12,9 @@
 
 namespace fettle::cli::setup {
 
+/// Where the engines listen unless they are told otherwise.
+std::set<std::uint16_t> usual_ports();
+
 /// True if the port is probably an engine's HTTP port. Other ports must not be queried: stray bytes
 /// can crash a job at the ports of NCCL or torch.distributed.
 bool may_be_engine(const Listener& listener);

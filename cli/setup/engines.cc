@@ -1,5 +1,6 @@
 #include "cli/setup/engines.h"
 
+#include <array>
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
@@ -13,6 +14,7 @@ using nlohmann::json;
 
 constexpr int kOk = 200, kUnauthorized = 401, kForbidden = 403, kNotFound = 404;
 constexpr int kBadRequest = 400, kServerError = 500, kNotImplemented = 501;
+constexpr int kRedirect = 300, kUnavailable = 503;
 
 int status_of(const Answers& answers, const std::string& path) {
   return answers.contains(path) ? answers.at(path).status : 0;
@@ -22,12 +24,12 @@ std::string body_of(const Answers& answers, const std::string& path) {
   return status_of(answers, path) == kOk ? answers.at(path).body : "";
 }
 
-/// The text at a place in a JSON answer; empty: there is none.
-std::string text_in(const Answers& answers, const std::string& path, const char* place) {
-  const json body = json::parse(body_of(answers, path), nullptr, false);
-  const json::json_pointer at(place);
-  return body.contains(at) && body[at].is_string() ? body[at].get<std::string>() : "";
-}
+/// Of a server that no profile knows, the first that responds is its health path.
+constexpr std::array kHealthPaths{"/health", "/readyz", "/healthz", "/ping", "/"};
+/// Every server gets these, as far as they do no harm. The others follow while it is not known.
+constexpr std::array kCommonQuestions{"/v1/models",   "/props",  "/metrics",
+                                      "/api/version", "/info",   "/v2/health/live",
+                                      kLiteLlmHealth, "/health", "/v1/chat/completions"};
 
 bool is_refused(const Answers& answers, const std::string& path) {
   const int status = status_of(answers, path);
@@ -41,15 +43,8 @@ std::optional<bool> property(const Answers& answers, const char* name) {
   return props[name].get<bool>();
 }
 
-bool is_router(const Answers& answers) { return text_in(answers, "/props", "/role") == "router"; }
-
-/// By /props, which also tells it where the list of models is empty, or a key or a load hides it.
-bool is_llamacpp(const Answers& answers) {
-  if (!answers.contains("/props")) return false;
-  const std::string& body = answers.at("/props").body;
-  return (body.contains("\"default_generation_settings\"") && body.contains("\"model_path\"")) ||
-         (body.contains("\"Invalid API Key\"") && body.contains("\"authentication_error\"")) ||
-         (body.contains("\"Loading model\"") && body.contains("\"unavailable_error\""));
+bool is_router(const Answers& answers) {
+  return text_at_place(body_of(answers, "/props"), "/role") == "router";
 }
 
 bool is_litellm(const Answers& answers) {
@@ -61,46 +56,33 @@ bool is_gateway(const Answers& answers) {
          answers.at("/props").body.contains("\"path_not_allowed\"");
 }
 
-/// The engine and the evidence. Triton comes first: it may show the counters of a vLLM inside it.
-std::pair<std::string, std::string> engine_of(const Answers& answers) {
-  static constexpr std::array<std::pair<const char*, const char*>, 5> kCounters{
-      {{"triton", "\nnv_inference_"},
-       {"vllm", "\nvllm:"},
-       {"sglang", "\nsglang:"},
-       {"llamacpp", "\nllamacpp:"},
-       {"tgi", "\ntgi_"}}};
-  const std::string metrics = "\n" + body_of(answers, "/metrics");
-  for (const auto& [engine, counter] : kCounters) {
-    if (metrics.contains(counter)) return {engine, "/metrics has the counters of this engine"};
+bool passes(int status) { return status >= kOk && status < kRedirect; }
+
+/// As a server does while it loads.
+bool is_unready(int status) { return status >= kServerError && status != kNotImplemented; }
+
+/// The first that passes, or will once the server is ready. Empty: none.
+std::string own_health_path(const Answers& answers) {
+  for (const char* path : kHealthPaths) {
+    const int status = status_of(answers, path);
+    const bool is_root = std::string_view(path) == "/";  // which may be broken for good
+    if (passes(status) || (is_unready(status) && (!is_root || status == kUnavailable))) return path;
   }
-  const std::string owner = text_in(answers, "/v1/models", "/data/0/owned_by");
-  if (has({"vllm", "sglang", "llamacpp"}, owner)) return {owner, "/v1/models names this engine"};
-  if (is_llamacpp(answers)) return {"llamacpp", "/props responds as llama.cpp does"};
-  if (text_in(answers, "/info", "/router") == "text-generation-router") {
-    return {"tgi", "/info names this engine"};
-  }
-  if (text_in(answers, "/v1/models", "/object") == "list") {
-    if (owner == "organization_owner" ||
-        text_in(answers, "/props", "/error").starts_with("Unexpected endpoint")) {
-      return {"lmstudio", "the server responds as LM Studio does"};
-    }
-    // A canary would swap models at a llama-swap whose list does not show the loaded one.
-    const bool hides_loaded =
-        owner == "llama-swap" && text_in(answers, "/v1/models", "/data/0/status/value").empty();
-    const bool ollama = !text_in(answers, "/api/version", "/version").empty() && !hides_loaded;
-    if (ollama) return {"ollama", "/api/version and /v1/models respond as Ollama does"};
-    return {"generic", "/v1/models lists models, but names no known engine"};
-  }
-  // A web server that answers every path with 200 is not Triton.
-  if (status_of(answers, "/v2/health/live") == kOk && status_of(answers, "/info") != kOk) {
-    return {"triton", "/v2/health/live responds"};
-  }
-  return {};
+  return "";
+}
+
+void take_own_api(const Answers& answers, Identity& identity) {
+  identity.has_own_api = identity.judges_work = true;
+  identity.health_path = own_health_path(answers);
+  identity.only_metrics = body_of(answers, identity.health_path).starts_with("# HELP ");
+  // Some frameworks give 500 for any path that they lack.
+  identity.starting = is_unready(status_of(answers, identity.health_path)) ||
+                      status_of(answers, "/v1/models") == kUnavailable;
 }
 
 /// The first request that was refused. At a server that is no known engine only /v1/models counts.
 std::string refusal_in(const Answers& answers, bool known) {
-  for (const char* path : kQuestions) {
+  for (const char* path : kCommonQuestions) {
     if (is_refused(answers, path)) {
       return "status " + std::to_string(status_of(answers, path)) + " at " + path;
     }
@@ -125,25 +107,37 @@ bool lacks_metrics(const Answers& answers, const std::string& engine) {
 }
 
 /// llama.cpp's /metrics wakes a model that sleeps, and hangs while the server does.
-bool may_ask_metrics(const Answers& answers) {
+bool may_ask_metrics(const Answers& answers, const std::string& engine) {
   if (property(answers, "is_sleeping").value_or(false) || is_router(answers)) return false;
   if (property(answers, "endpoint_metrics").has_value()) return false;
   const bool untold = !answers.contains("/props") || is_refused(answers, "/props");
-  return !untold || engine_of(answers).first != "llamacpp";
+  return !untold || engine != "llamacpp";
 }
 
 }  // namespace
 
-bool is_asked(const std::string& path, const Answers& answers) {
-  if (is_gateway(answers)) return false;
-  if (path == "/metrics") return may_ask_metrics(answers);
-  // SGLang's /health generates a token.
-  if (path == "/health" || path == kLiteLlmHealth) {
-    return has({"", "generic"}, engine_of(answers).first) && !is_litellm(answers);
+Words questions(const spec::Engines& engines) {
+  Words paths(kCommonQuestions.begin(), kCommonQuestions.end());
+  Words more = paths_of_signs(engines);
+  more.insert(more.end(), kHealthPaths.begin(), kHealthPaths.end());
+  for (const std::string& path : more) {
+    if (!has(paths, path)) paths.push_back(path);
   }
+  return paths;
+}
+
+bool is_asked(const std::string& path, const Answers& answers, const spec::Engines& engines) {
+  if (is_gateway(answers)) return false;
+  const std::string engine = recognise(answers, engines).engine;
+  if (path == "/metrics") return may_ask_metrics(answers, engine);
+  // SGLang's /health generates a token.
+  if (path == "/health" || path == kLiteLlmHealth)
+    return has({"", "generic"}, engine) && !is_litellm(answers);
   // A key may guard the inference paths alone. A GET there computes nothing.
-  if (path == "/v1/chat/completions") return has({"tgi", "generic"}, engine_of(answers).first);
-  return true;
+  if (path == "/v1/chat/completions") return has({"tgi", "generic"}, engine);
+  if (std::ranges::count(kCommonQuestions, path) > 0) return true;
+  return engine.empty() && !is_litellm(answers) &&
+         (own_health_path(answers).empty() || has(paths_of_signs(engines), path));
 }
 
 bool asks_for_tls(const Answer& answer) {
@@ -152,13 +146,15 @@ bool asks_for_tls(const Answer& answer) {
          (body.contains("https") || body.contains("ssl") || body.contains("tls"));
 }
 
-Identity identify(const Answers& answers) {
+Identity identify(const Answers& answers, const spec::Engines& engines) {
   if (is_gateway(answers)) return {.answers = true, .is_gateway = true};
   Identity identity{.answers = !answers.empty()};
-  std::tie(identity.engine, identity.evidence) = engine_of(answers);
+  const Recognised recognised = recognise(answers, engines);
+  identity.engine = recognised.engine;
+  identity.evidence = recognised.evidence;
+  const spec::Engine& profile = engines.at(identity.engine.empty() ? "generic" : identity.engine);
   const ModelList models = read_model_list(body_of(answers, "/v1/models"));
-  identity.several_models =
-      models.several || is_router(answers) || has({"ollama", "lmstudio"}, identity.engine);
+  identity.several_models = models.several || is_router(answers) || profile.loads_on_demand;
   if (!identity.several_models && !has({"", "generic"}, identity.engine)) {
     identity.model = models.only;
   }
@@ -170,24 +166,31 @@ Identity identify(const Answers& answers) {
                          property(answers, "endpoint_slots").value_or(true);
   identity.lacks_progress = identity.lacks_metrics && !has_slots;
   const int listed = status_of(answers, "/v1/models");
-  identity.lacks_health = listed == kOk && status_of(answers, "/health") == kNotFound;
+  if (listed == kOk && status_of(answers, "/health") == kNotFound)
+    identity.health_path = "/v1/models";
   identity.is_litellm = is_litellm(answers);
+  if (identity.is_litellm) identity.health_path = kLiteLlmHealth;
   if (!identity.several_models) identity.listed_model = models.only;
   identity.listed_ids = models.ids;
   identity.starting = listed >= kServerError;
+  identity.has_own_api = profile.judges_work;
+  // A proxy's failures are those of its providers.
+  identity.judges_work =
+      profile.judges_work || (identity.engine == "generic" && !identity.is_litellm);
+  if (identity.answers && identity.engine.empty() && !identity.hidden_by_key &&
+      !identity.is_litellm)
+    take_own_api(answers, identity);
   return identity;
 }
 
 void identify_by_command(const std::string& command, Identity& identity) {
-  static constexpr std::array<std::pair<const char*, const char*>, 4> kCommands{
-      {{"vllm", " vllm serve "},
-       {"vllm", " vllm.entrypoints.openai.api_server "},
-       {"sglang", " sglang serve "},
-       {"sglang", " sglang.launch_server "}}};
   if (!identity.hidden_by_key) return;
-  const std::string words = " " + joined(split(command, " /"), " ") + " ";
-  for (const auto& [engine, start] : kCommands) {
-    if (!words.contains(start)) continue;
+  const Words words = split(command, " ");
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    const std::string engine =
+        spec::engine_started_by(words[i], i + 1 < words.size() ? words[i + 1] : "");
+    // Only these hide everything but their metrics behind the key.
+    if (!has({"vllm", "sglang"}, engine)) continue;
     identity.engine = engine;
     identity.evidence = "the server's command names this engine";
     identity.hidden_by_key = false;

@@ -1,28 +1,25 @@
 // Engines: tells from a server's answers which inference engine it is. Pure.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 
+#include "cli/setup/signs.h"
+
 namespace fettle::cli::setup {
 
 /// LiteLLM's /health sends a request to each of its models, paid ones too. This path does not.
 inline constexpr const char* kLiteLlmHealth = "/health/liveliness";
 
-/// A server gets a GET for these paths, in this order, as far as `is_asked` allows.
-inline constexpr std::array kQuestions{"/v1/models",   "/props",  "/metrics",
-                                       "/api/version", "/info",   "/v2/health/live",
-                                       kLiteLlmHealth, "/health", "/v1/chat/completions"};
+inline constexpr const char* kOnlyKnownPaths =
+    "Beyond loopback the gateway passes only known inference paths, since others may control the "
+    "server. Add yours with --path.";
 
-struct Answer {
-  int status = 0;
-  std::string body;
-};
-using Answers = std::map<std::string, Answer>;  // by path
+/// The paths of which a server may get a GET, in their order. `is_asked` chooses among them.
+Words questions(const spec::Engines& engines = spec::builtin_engines());
 
 /// How to reach a server that speaks TLS.
 struct Tls {
@@ -46,7 +43,7 @@ struct Identity {
   std::string evidence;  // for the engine, as a clause: "/metrics has its counters"
   std::string model;     // empty: not known, or the engine has no fixed one
   bool needs_key = false;
-  bool lacks_health = false;  // it lists models, and has no /health
+  std::string health_path = "/health";  // of a generic server; empty: it has none
   bool is_litellm = false;
   std::string refusal;          // why it needs a key: "status 401 at /props"
   bool hidden_by_key = false;   // it refuses requests as engines do, and does not tell which it is
@@ -56,20 +53,24 @@ struct Identity {
   std::optional<Tls> tls;    // absent: plain HTTP
   std::string key_source;    // where the server got its key: "VLLM_API_KEY of the container chat"
   std::string listed_model;  // the only one in /v1/models, also of an unknown engine
-  bool starting = false;     // /v1/models has a status of 500 or more, as while a model loads
+  bool starting = false;     // its list of models or its health path says so
   bool is_gateway = false;   // it is fettle-gateway, which passes on its servers' responses
   std::set<std::string> listed_ids;             // all in /v1/models
   NoResponse no_response = NoResponse::Silent;  // only without `answers`
+  bool has_own_api = false;                     // it is no chat engine, and has its own paths
+  bool only_metrics = false;                    // it seems to be a Prometheus exporter
+  bool judges_work = false;                     // its service gets `judge_by_work`
 };
 
 /// False if, by the responses so far, the request could wake a model or make it compute, or would
 /// tell nothing new.
-bool is_asked(const std::string& path, const Answers& answers);
+bool is_asked(const std::string& path, const Answers& answers,
+              const spec::Engines& engines = spec::builtin_engines());
 
 /// True if the response says that plain HTTP was sent to a TLS port, as those of nginx and Go do.
 bool asks_for_tls(const Answer& answer);
 
-Identity identify(const Answers& answers);
+Identity identify(const Answers& answers, const spec::Engines& engines = spec::builtin_engines());
 
 /// Where a key hides the engine, the command that started the server may name it.
 void identify_by_command(const std::string& command, Identity& identity);

@@ -64,7 +64,8 @@ void note_weights(const Found& found, const Service& service, Plan& plan) {
 bool can_share_listener(const std::vector<Service>& services) {
   std::set<std::string> models;
   return std::ranges::all_of(services, [&](const Service& service) {
-    return models.insert(service.identity.several_models ? "" : service.identity.model).second;
+    const Identity& is = service.identity;
+    return !is.has_own_api && models.insert(is.several_models ? "" : is.model).second;
   });
 }
 
@@ -73,8 +74,9 @@ void add_changes(const Service& service, const std::string& own_host, Plan& plan
   std::vector<Change>& changes = plan.gateway_changes;
   if (!service.backends.empty()) return changes.push_back(change_at_haproxy(service));
   if (pool == nullptr) {
-    return changes.push_back(
-        {"Send the clients of " + service.name + " to " + client_url(*service.listen, own_host)});
+    std::string url = client_url(*service.listen, own_host);
+    if (service.identity.has_own_api) url.erase(url.rfind('/'));
+    return changes.push_back({"Send the clients of " + service.name + " to " + url});
   }
   changes.push_back(change_at_pool(service, *balancer, *pool));
   if (balancer->container.empty()) return;
@@ -141,6 +143,8 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan) {
     while (at.port < UINT16_MAX && used.contains(at.port)) ++at.port;
     if (!shared) used.insert(at.port);
     service.listen = at;
+    if (service.identity.has_own_api && !core::is_loopback(at.host) && service.paths.empty())
+      plan.notes.push_back(service.name + ": " + kOnlyKnownPaths);
     note_weights(found, service, plan);
     add_changes(service, options.address.empty() ? found.host_name : options.address, plan);
     service.backends.clear();

@@ -4,10 +4,11 @@
 
 #include <array>
 #include <charconv>
+#include <functional>
 
-#include "base/llama_command.h"
 #include "base/text.h"
 #include "core/model/unit_name.h"
+#include "spec/engines.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -49,18 +50,27 @@ bool runs_compose(const Words& arguments) {
 
 }  // namespace
 
-bool names_llama_server(const std::string& text) {
-  const Words words = split(text, " \t\n;&\"'");
-  return text.contains("llama-server") ||
-         std::ranges::adjacent_find(words, is_llama_server) != words.end();
+std::string engine_named_in(const std::string& text) {
+  const std::string lower = lower_case(text);
+  const Words words = split(lower, " \t\n;&\"'");
+  std::optional<std::tuple<bool, std::size_t, std::string>> best;
+  for (const auto& [name, profile] : spec::builtin_engines()) {
+    std::size_t place = std::string::npos;
+    for (const std::string& word : profile.names) place = std::min(place, lower.find(word));
+    const auto start =
+        std::ranges::adjacent_find(words, std::bind_front(&spec::Engine::is_started_by, &profile));
+    if (start != words.end()) place = std::min(place, lower.find(*start));
+    const std::tuple found(profile.judges_work, place, name);
+    if (place != std::string::npos && (!best || found < *best)) best = found;
+  }
+  return best ? std::get<std::string>(*best) : "";
 }
 
-bool names_engine(const std::string& text) {
-  const Words names{"vllm",       "sglang",   "triton",    "text-generation", "ollama",
-                    "llama-swap", "lmstudio", "lm-studio", "llmster"};
-  const std::string lower = lower_case(text);
-  return names_llama_server(lower) ||
-         std::ranges::any_of(names, [&](const std::string& name) { return lower.contains(name); });
+bool names_engine(const std::string& text) { return !engine_named_in(text).empty(); }
+
+bool names_chat_engine(const std::string& text) {
+  const std::string engine = engine_named_in(text);
+  return !engine.empty() && !spec::profile_of(engine).judges_work;
 }
 
 bool is_proxy(const std::string& command) {

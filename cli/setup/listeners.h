@@ -35,11 +35,12 @@ const Listener* listener_at(const std::vector<Listener>& listeners, const core::
 /// True if a process with these arguments is the program `name`, or Python with that script.
 bool runs_program(const Words& arguments, const std::string& name);
 
-/// True if the text has `llama-server` or `llama serve`. The word `llama` alone may be a model.
-bool names_llama_server(const std::string& text);
-
-/// True if the text has the name of a known engine.
+/// The profile of which the text has a name or a command. Empty: none. If there are several, a
+/// chat engine comes first, and then the first in the text.
+std::string engine_named_in(const std::string& text);
 bool names_engine(const std::string& text);
+/// Such an engine has internal ports, and its paths are known.
+bool names_chat_engine(const std::string& text);
 
 /// True if the command runs a program that only passes requests on.
 bool is_proxy(const std::string& command);

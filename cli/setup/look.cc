@@ -270,7 +270,8 @@ void add_pool_servers(const Options& options, Found& found, Servers& servers) {
 /// models itself. That is a swapper or a router, and users talk to it.
 void drop_children(const Servers& unnamed, const Visited& visited, Found& found) {
   for (const auto& [parent, starter] : visited.listeners) {
-    if (!has({"generic", "ollama", "lmstudio"}, found.servers.at(parent).identity.engine)) continue;
+    const std::string& engine = found.servers.at(parent).identity.engine;
+    if (engine != "generic" && !spec::profile_of(engine).loads_on_demand) continue;
     for (const auto& [child, listener] : visited.listeners) {
       if (!unnamed.contains(child) || !is_started_by(*listener, *starter)) continue;
       if (listener->command == starter->command || std::erase(found.loose, child) == 0) continue;

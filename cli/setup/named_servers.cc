@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "cli/setup/ask.h"
+#include "cli/setup/engine_ports.h"
 #include "io/loop/files.h"
 #include "io/net/tls.h"
 #include "io/net/whereabouts.h"
@@ -17,12 +18,6 @@ namespace fettle::cli::setup {
 namespace {
 
 using ServerUrls = std::vector<spec::ServerUrl>;
-
-std::set<std::uint16_t> usual_ports() {
-  std::set<std::uint16_t> ports;
-  for (const spec::UsualPort& usual : spec::kUsualPorts) ports.insert(usual.port);
-  return ports;
-}
 
 /// They get no API key, since anything may listen at such a port.
 std::map<core::Address, Reached> ask_at_usual_ports(const ServerUrls& urls) {

@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "base/text.h"
+#include "cli/setup/coverage.h"
 #include "cli/setup/steps.h"
 
 namespace fettle::cli::setup {
@@ -122,6 +123,16 @@ void print_deaths(const std::vector<Death>& deaths, bool observes) {
   if (!skipped.empty()) std::printf("\nNot simulated, to save time: %s\n", few(skipped).c_str());
 }
 
+std::vector<Words> coverages(const Plan& plan) {
+  std::vector<Words> all;
+  if (!plan.spec) return all;
+  for (const core::ServiceSpec& service : plan.spec->services) {
+    if (service.judges_work && std::ranges::count(plan.services, service.name, &Service::name) > 0)
+      all.push_back(coverage_of(service, std::string("at the service in ") + kSpecPath));
+  }
+  return all;
+}
+
 bool has_containers(const Plan& plan) {
   return std::ranges::any_of(plan.services, [](const Service& service) {
     return std::ranges::any_of(service.nodes,
@@ -192,6 +203,7 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
     changes.push_back(change_of(file) + (" " + file.path));
   }
   print_deaths(deaths, plan.observes);
+  for (const Words& lines : coverages(plan)) std::printf("\n%s\n", joined(lines, "\n").c_str());
   print_items("Change this in HAProxy's configuration (setup never edits it)", plan.advice);
   for (const Balancer& balancer : plan.balancers) print_changes(balancer);
   print_changes("Change this at your containers (required)", plan.container_changes);
@@ -265,6 +277,7 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
           {"nodes", nodes_document(plan, true)},
           {"files", files},
           {"deaths", played},
+          {"coverage", coverages(plan)},
           {"observe", plan.observes},
           {"notes", plan.notes},
           {"obstacle", plan.obstacle}};

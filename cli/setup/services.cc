@@ -82,7 +82,7 @@ std::vector<Node> nodes_of(const Found& found, const Proxy& backend, Words& note
 void add_needs(Identity& common, const Identity& one) {
   common.needs_key |= one.needs_key;
   common.hidden_by_key |= one.hidden_by_key;
-  common.lacks_health |= one.lacks_health;
+  if (common.health_path == Identity{}.health_path) common.health_path = one.health_path;
   common.is_litellm |= one.is_litellm;
   common.several_models |= one.several_models;
   if (common.refusal.empty()) common.refusal = one.refusal;
@@ -188,7 +188,10 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
   }
   for (const auto& [kind, nodes] : groups) {
     const auto& [engine, model, tls] = kind;
-    const std::string name = model.empty() ? engine : model.substr(model.rfind('/') + 1);
+    const bool is_own = engine.empty() && nodes.front().asked.identity.has_own_api;
+    const std::string name = is_own          ? "app"
+                             : model.empty() ? engine
+                                             : model.substr(model.rfind('/') + 1);
     services.push_back({.name = lower_case(name), .nodes = nodes});
     std::vector<core::Address> addresses;
     for (const Node& node : nodes) addresses.push_back(node.address);
@@ -281,7 +284,7 @@ void add_notes(const Service& service, Words& notes) {
     if (!node.asked.identity.answers) silent.push_back(node.name);
   }
   if (!silent.empty()) notes.push_back("No response came from " + few(silent) + ".");
-  if (service.identity.engine == "generic") {
+  if (service.identity.engine == "generic" && !service.identity.judges_work) {
     notes.push_back(service.name +
                     " gets no canary, so a hang behind a good /health may be missed. Set `engine` "
                     "if you know it.");
@@ -290,6 +293,12 @@ void add_notes(const Service& service, Words& notes) {
     notes.push_back(service.name +
                     ": HAProxy fills its servers from DNS, and the spec has the addresses of now. "
                     "Run `fettle setup --replace` when they change.");
+  }
+  const auto is_starting = [](const Node& node) { return node.asked.identity.starting; };
+  if (service.identity.has_own_api && std::ranges::any_of(service.nodes, is_starting)) {
+    notes.push_back(service.name +
+                    " is still starting, so its health path has not passed. Fettle restarts no "
+                    "node before it has.");
   }
   add_access_notes(service, notes);
   add_metrics_note(service, notes);
@@ -302,9 +311,15 @@ void add_notes(const Service& service, Words& notes) {
 
 Identity common_identity(const std::vector<Node>& nodes) {
   Identity common;
+  bool has_response = false;
   for (const Node& node : nodes) {
     const Identity& one = node.asked.identity;
     add_needs(common, one);
+    if (one.answers) {
+      common.judges_work = one.judges_work && (common.judges_work || !has_response);
+      common.has_own_api = one.has_own_api && (common.has_own_api || !has_response);
+      has_response = true;
+    }
     if (one.engine.empty()) continue;
     if (common.engine.empty()) {
       common.engine = one.engine;

@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "cli/setup/access_advice.h"
 #include "core/model/container_name.h"
+#include "core/model/ip_range.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -79,8 +80,13 @@ std::string generic_probes_yaml(const Service& service) {
                   std::string("probes: [{name: live, path: ") + kLiteLlmHealth + "}]");
   }
   std::string probes;
-  if (service.identity.lacks_health) {
-    probes += choice(6, "A server has no /health.", "- {name: live, kind: http, path: /v1/models}");
+  const std::string& health = service.identity.health_path;
+  if (health.empty()) {
+    probes += choice(6, "No health path responds, so only the port is checked.",
+                     "- {name: live, kind: tcp, start_period: 15m}");
+  } else if (service.identity.judges_work || health != Identity{}.health_path) {
+    probes += choice(6, "The health path that responded, and the time to load a model.",
+                     "- {name: live, kind: http, path: " + health + ", start_period: 15m}");
   }
   const auto has_short_list = [](const Node& node) {
     constexpr std::size_t kListedMax = 32;  // an `http` probe reads 64 KiB
@@ -101,7 +107,9 @@ std::string engine_yaml(const Service& service) {
   const Identity& is = service.identity;
   std::string text =
       choice(4, "Selects the probes. Chosen because " + is.evidence + ".", "engine: " + is.engine);
-  if (is.engine == "generic") {
+  if (is.has_own_api) {
+    text += choice(4, "No `model`: the servers have an API of their own.");
+  } else if (is.engine == "generic") {
     text +=
         choice(4, "This profile asks the model nothing. To see hangs, add an `inference` probe.");
   } else if (is.several_models) {
@@ -113,6 +121,10 @@ std::string engine_yaml(const Service& service) {
                    "model: {id: " + scalar(is.model) + "}");
   }
   if (is.engine == "generic") text += generic_probes_yaml(service);
+  if (is.engine == "generic" && is.judges_work) {
+    text += choice(4, "Restarts a node whose requests wait in vain, or keep failing.",
+                   "judge_by_work: true");
+  }
   if (is.tls) text += choice(4, tls_advice(service.name, *is.tls), tls_line(service.name, *is.tls));
   if (service.has_key) {
     return text + choice(4, std::string("The probes send the key in ") + kKeyPath + ".",
@@ -125,10 +137,11 @@ std::string engine_yaml(const Service& service) {
 
 std::string traffic_yaml(const Service& service) {
   if (service.listen) {
+    const bool passes_all = service.identity.has_own_api && core::is_loopback(service.listen->host);
     return choice(4, "Fettle's gateway takes this service's requests here.",
                   "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) +
                       (service.paths.empty() ? "" : ", paths: " + list_of(service.paths)) +
-                      ", keep_alive: true}");
+                      (passes_all ? ", transparent: true" : "") + ", keep_alive: true}");
   }
   if (service.socket.empty()) {
     return choice(4, service.backends.empty() ? "No `traffic`: no backend has these servers."

@@ -27,7 +27,8 @@ std::string last_part(const std::string& id) { return id.substr(id.rfind('/') + 
 /// Equal for servers that can stand in for each other. A model's file may lie in another folder on
 /// each host.
 std::string group_of(const setup::Identity& is) {
-  if (is.listed_model.empty()) return is.engine.empty() ? "generic" : is.engine;
+  if (is.listed_model.empty() && is.engine.empty()) return is.has_own_api ? "app" : "generic";
+  if (is.listed_model.empty()) return is.engine;
   return setup::is_file_path(is.listed_model) ? last_part(is.listed_model) : is.listed_model;
 }
 
@@ -72,11 +73,8 @@ Status agree_on_identity(Service& service) {
 ordered_json probes_of(const setup::Identity& is) {
   ordered_json probes = ordered_json::array();
   if (is.engine != "generic") return probes;
-  if (is.is_litellm || is.lacks_health) {
-    probes.push_back({{"name", "live"},
-                      {"kind", "http"},
-                      {"path", is.is_litellm ? setup::kLiteLlmHealth : "/v1/models"}});
-  }
+  probes.push_back({{"name", "live"}, {"kind", "tcp"}, {"start_period", "15m"}});
+  if (!is.health_path.empty()) probes[0].update({{"kind", "http"}, {"path", is.health_path}});
   if (is.is_litellm || is.listed_model.empty()) return probes;
   probes.push_back({{"name", "canary"},
                     {"kind", "inference"},
@@ -101,12 +99,13 @@ bool file_has_key(const Settings& settings, const std::string& key, const std::s
       });
 }
 
-ordered_json service_document(const Service& service, const Settings& settings) {
+ordered_json service_document(const Service& service, bool is_alone, const Settings& settings) {
   const setup::Identity& is = service.identity;
   ordered_json document{{"name", service.name}, {"engine", is.engine}, {"builtin", "isolate"}};
   // A command may serve another model after each start.
   if (!is.model.empty() && settings.command.empty()) document["model"] = {{"id", is.model}};
   if (const ordered_json probes = probes_of(is); !probes.empty()) document["probes"] = probes;
+  if (is.engine == "generic" && is.judges_work) document["judge_by_work"] = true;
   if (is.engine == "llamacpp" && std::ranges::any_of(service.servers, &Server::sleeps))
     document["probes"].push_back({{"name", "canary"}, {"sleeps", true}});
   if (!settings.api_key.empty()) document["auth"] = {{"type", "bearer"}, {"secret", kKeySecret}};
@@ -126,12 +125,15 @@ ordered_json service_document(const Service& service, const Settings& settings) 
     const bool is_local = settings.file && core::is_loopback(service.servers[i].numeric.host);
     if (is_local || !settings.command.empty()) document["nodes"][i]["host"] = kMemberName;
   }
-  for (const char* key : {"engine", "builtin", "auth", "tls"}) {
+  for (const char* key : {"engine", "builtin", "auth", "tls", "judge_by_work"}) {
     if (file_has_key(settings, key)) document.erase(key);
   }
   if (!settings.has_gateway) return document;
   document["traffic"] = {{"kind", "gateway"}, {"listen", to_string(settings.listen)}};
   if (settings.in_place) document["traffic"].update(settings.in_place->traffic());
+  if (is.has_own_api && is_alone && core::is_loopback(settings.listen.host) &&
+      !file_has_key(settings, "traffic", "transparent"))
+    document["traffic"]["transparent"] = true;
   if (!settings.paths.name.empty() && !file_has_key(settings, "traffic", "keep_alive"))
     document["traffic"]["keep_alive"] = true;
   if (!settings.more_paths.empty()) document["traffic"]["paths"] = settings.more_paths;
@@ -161,7 +163,7 @@ std::vector<core::SourceFile> spec_files(const std::vector<Service>& services,
                                          const Settings& settings) {
   ordered_json document{{"version", 2}, {"services", ordered_json::array()}};
   for (const Service& service : services) {
-    document["services"].push_back(service_document(service, settings));
+    document["services"].push_back(service_document(service, services.size() == 1, settings));
   }
   if (!settings.receiver_url.empty()) {
     document["receivers"].push_back(
@@ -213,6 +215,10 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
 }
 
 bool Settings::alerts() const { return !receiver_url.empty() || file_has_key(*this, "route"); }
+
+spec::Engines Settings::engines() const {
+  return file ? spec::engines_with(*file) : spec::builtin_engines();
+}
 
 std::string Settings::cluster() const {
   return paths.name.empty() ? spec::MemberFile{}.cluster : paths.name;

@@ -45,6 +45,8 @@ struct Settings {
     return paths.name.empty() ? kEngineService : paths.name;
   }
   [[nodiscard]] std::string cluster() const;
+  /// The profiles, with those of `file`.
+  [[nodiscard]] spec::Engines engines() const;
   /// How other commands reach this member: `fettle --name chat`.
   [[nodiscard]] std::string cli() const {
     return paths.name.empty() ? "fettle" : "fettle --name " + paths.name;

@@ -80,7 +80,7 @@ std::vector<core::Address> addresses_to_ask(const std::vector<setup::Listener>& 
   constexpr std::uint16_t kTorchPort = 29500;  // the kernel's own choices lie above it too
   std::vector<const setup::Listener*> chosen = setup::listeners_to_query(listeners);
   const bool is_known =
-      std::ranges::any_of(listeners, setup::names_engine, &setup::Listener::command);
+      std::ranges::any_of(listeners, setup::names_chat_engine, &setup::Listener::command);
   for (const setup::Listener& one : listeners) {
     const std::uint16_t port = one.address.port;
     const bool is_named = setup::has(setup::split(one.command, " =:"), std::to_string(port));

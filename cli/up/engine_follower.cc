@@ -69,7 +69,11 @@ const FoundServer* EngineFollower::choose(const Findings& findings) {
   if (findings.servers.empty()) return nullptr;
   const FoundServer* first = findings.servers.data();
   const Server& before = start_.before.server;
-  if (before.address.port == 0) {
+  // A helper of the engine may have come up first.
+  const auto is_vague = [](const setup::Identity& is) {
+    return std::pair(is.has_own_api, is.health_path.empty());
+  };
+  if (before.address.port == 0 || is_vague(first->server.identity) < is_vague(before.identity)) {
     start_.before.server = first->server;
     return first;
   }

@@ -60,6 +60,12 @@ std::string key_for(const Settings& settings, pid_t pid) {
   return key.empty() ? key_given_by(settings.command, own, settings.folder) : key;
 }
 
+auto unlikeliness(const FoundServer& found) {
+  const setup::Identity& is = found.server.identity;
+  return std::tuple(is.has_own_api, is.has_own_api && is.engine.empty(), is.health_path.empty(),
+                    is.health_path == "/");
+}
+
 bool may_hold_gpu(pid_t pid) {
   std::error_code failed, closed;
   std::filesystem::directory_iterator file("/proc/" + std::to_string(pid) + "/fd", failed);
@@ -80,15 +86,42 @@ bool is_set_to_sleep(const core::Address& numeric) {
   return io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
 }
 
+/// A script may start other servers first, and a known engine may respond before it shows what it
+/// is.
+std::string EngineSearch::why_not_the_engine(const Server& server,
+                                             const setup::Listener* listener) const {
+  const setup::Identity& is = server.identity;
+  if (!is.has_own_api) return "";
+  if (listener != nullptr && is.engine.empty() && is.health_path.empty() &&
+      setup::names_chat_engine(listener->command))
+    return "it does not respond as the engine of its command yet";
+  if (!settings_.urls.empty() && settings_.urls.front().address == server.address) return "";
+  const std::string name_it = ". If it is the server, put its URL before the `--`";
+  if (is.only_metrics) return "it has only metrics" + name_it;
+  const auto is_chat_engine = [](pid_t pid) {
+    const setup::Words words = io::arguments_of(pid);
+    const auto starts_one = [](const std::string& program, const std::string& argument) {
+      const std::string engine = spec::engine_started_by(program, argument);
+      return !engine.empty() && !spec::profile_of(engine).judges_work;
+    };
+    return std::ranges::adjacent_find(words, starts_one) != words.end();
+  };
+  return std::ranges::any_of(io::processes_below(guard_), is_chat_engine)
+             ? "the command also starts a chat engine, which Fettle waits for" + name_it
+             : "";
+}
+
 void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listener,
                        Asked& asked) const {
   const pid_t pid = listener == nullptr ? 0 : setup::pid_of("/" + listener->opener);
   FoundServer found{.api_key = key_for(settings_, pid), .pid = pid};
   const setup::Servers one{{url.address, {.tls = url.https, .ca_file = settings_.tls_ca}}};
-  const setup::Reached reached = setup::ask_servers(one, found.api_key).at(url.address);
+  const setup::Reached reached =
+      setup::ask_servers(one, found.api_key, settings_.engines()).at(url.address);
   Server& server = found.server;
   server = {settings_.engine_node, url.address, url.https, reached.identity, reached.numeric};
-  const Result<std::string> why = why_not_up(server);
+  Result<std::string> why = why_not_up(server);
+  if (why && why->empty()) why = why_not_the_engine(server, listener);
   if (!why || !why->empty()) {
     asked.awaited = why ? server.url() + ": " + *why : why.error().what;
     if (!server.identity.starting) ++asked.refusals;
@@ -133,6 +166,14 @@ Findings EngineSearch::search(pid_t main) {
     if (!asked.found && all.awaited.empty()) all.awaited = asked.awaited;
     if (!settings_.urls.empty() && all.servers.empty()) break;  // the named one comes first
   }
+  if (settings_.urls.empty()) std::ranges::stable_sort(all.servers, {}, unlikeliness);
+  // Beside a chat engine, other servers are taken for its helpers.
+  std::erase_if(all.servers, [&, first = all.servers.empty() ? Server{} : all.servers[0].server](
+                                 const FoundServer& one) {
+    const setup::Identity& is = one.server.identity;
+    return one.server.address != first.address && is.engine.empty() && is.has_own_api &&
+           (!first.identity.has_own_api || is.health_path.empty());
+  });
   if (urls.empty()) all.awaited = why_no_address(all.ports, guard_);
   if (settings_.in_place && all.servers.empty() && urls.size() > 1 &&
       std::ranges::count(all.ports, urls[0].address.port) == 0) {

@@ -44,6 +44,7 @@ class EngineSearch {
     int refusals = 0;  // responses that are not an inference server's
   };
   void ask(const spec::ServerUrl& url, const setup::Listener* listener, Asked& asked) const;
+  std::string why_not_the_engine(const Server& server, const setup::Listener* listener) const;
   core::Duration idle_for(pid_t main);
 
   Settings settings_;

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "base/llama_command.h"
 #include "base/text.h"
 #include "core/model/ip_range.h"
 #include "spec/addresses.h"
+#include "spec/engines.h"
 
 namespace fettle::cli::up {
 namespace moving {
@@ -19,40 +19,23 @@ constexpr const char* kLoopback = "127.0.0.1";
 constexpr const char* kOllamaHost = "OLLAMA_HOST";
 constexpr const char* kNameIt = " Name the clients' address with --listen.";
 
-/// A flag wins over its variable. What an engine lacks is empty.
-struct Setting {
-  Words flags;
-  std::string variable;
-  std::string otherwise;
-};
+using Setting = spec::EngineSetting;
 
 struct Engine {
   std::string profile;
-  Setting host{{"--host"}, "", kLoopback};
-  Setting port;
-  Setting certificate{{"--ssl-certfile", "--ssl_certfile"}};
+  Setting host, port, certificate;
 };
 
 /// `next` is the word after it.
 std::optional<Engine> engine_named(const std::string& word, const std::string& next) {
-  const std::string name = word.substr(word.rfind('/') + 1);
-  if (name.ends_with(".sh") || name.ends_with(".py") || word.contains('=')) return std::nullopt;
-  if (name.starts_with("ollama") && (next == "serve" || next == "start")) return Engine{"ollama"};
-  if (is_llama_server(name, next) && !name.contains(' ')) {
-    return Engine{"llamacpp",
-                  {{"--host"}, "LLAMA_ARG_HOST", kLoopback},
-                  {{"--port"}, "LLAMA_ARG_PORT"},
-                  {{"--ssl-cert-file"}, "LLAMA_ARG_SSL_CERT_FILE"}};
-  }
-  if ((name == "vllm" && next == "serve") || name == "vllm.entrypoints.openai.api_server")
-    return Engine{"vllm", {{"--host"}, "", "0.0.0.0"}, {{"--port"}, "", "8000"}};
-  if ((name == "sglang" && next == "serve") || name == "sglang.launch_server")
-    return Engine{.profile = "sglang", .port = {{"--port"}, "", "30000"}};
-  if (name == "text-generation-launcher")
-    return Engine{"tgi", {{"--hostname"}, "HOSTNAME"}, {{"--port", "-p"}, "PORT", "3000"}};
-  if (name == "tritonserver")
-    return Engine{"triton", {{"--http-address"}, "", "0.0.0.0"}, {{"--http-port"}, "", "8000"}};
-  return std::nullopt;
+  if (word.ends_with(".sh") || word.ends_with(".py") || word.contains('=') ||
+      word.substr(word.rfind('/') + 1).contains(' '))
+    return std::nullopt;
+  const std::string name = spec::engine_started_by(word, next);
+  const spec::Engine& known = spec::profile_of(name);
+  if (name != "ollama" && (known.host.flags.empty() || known.port.flags.empty()))
+    return std::nullopt;
+  return Engine{name, known.host, known.port, known.certificate};
 }
 
 std::unexpected<Error> refusal(const std::string& why) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cli/setup/coverage.h"
 #include "cli/setup/words.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/user_unit.h"
@@ -98,10 +99,11 @@ std::string where_to_connect(const char* scheme, core::Address at, const char* p
   return scheme + to_string(at) + path + ", or at any other address of this host";
 }
 
-std::string address_for_clients(const Settings& settings) {
+std::string address_for_clients(const Settings& settings, const Server& first) {
   const bool tls =
       !settings.has_gateway && std::ranges::any_of(settings.urls, &spec::ServerUrl::https);
-  return where_to_connect(tls ? "https://" : "http://", settings.listen, "/v1");
+  return where_to_connect(tls ? "https://" : "http://", settings.listen,
+                          first.identity.has_own_api ? "/" : "/v1");
 }
 
 }  // namespace
@@ -142,10 +144,26 @@ std::vector<std::string> about_limits(const Settings& settings, const core::Spec
   return lines;
 }
 
-std::vector<std::string> about_addresses(const Settings& settings) {
+std::vector<std::string> about_coverage(const Settings& settings, const core::Spec& spec,
+                                        const Server& first) {
+  std::vector<std::string> lines;
+  for (const core::ServiceSpec& service : spec.services) {
+    const core::Options& traffic = service.traffic.options;
+    const std::vector<std::string> own =
+        setup::coverage_of(service, settings.file ? "into " + settings.file->name
+                                                  : "after `version: 2` into a file for --file");
+    lines.insert(lines.end(), own.begin(), own.end());
+    if (first.identity.has_own_api && settings.has_gateway && !traffic.contains("paths") &&
+        !core::flag_option(traffic, "transparent"))
+      lines.emplace_back(setup::kOnlyKnownPaths);
+  }
+  return lines;
+}
+
+std::vector<std::string> about_addresses(const Settings& settings, const Server& first) {
   const bool tls = settings.web_ui_has_tls();
   std::vector<std::string> lines{
-      "Send requests to  " + address_for_clients(settings),
+      "Send requests to  " + address_for_clients(settings, first),
       "Web UI            " + where_to_connect(tls ? "https://" : "http://", settings.web_ui, "/")};
   if (!tls) return lines;
   lines.push_back("  for its token   " + settings.cli() + " token create browser --role operator");
@@ -161,6 +179,10 @@ std::vector<std::string> about_server(const Server& server, bool has_key) {
   std::vector<std::string> lines{server.name + " serves " + model + " (" +
                                  (known ? is.engine : "unknown engine") + ", " + server.url() +
                                  ")"};
+  if (is.has_own_api) {
+    lines = {server.name + " runs " + (known ? is.engine : "a server that Fettle does not know") +
+             " (" + server.url() + ")"};
+  }
   if (is.needs_key && has_key) {
     lines.push_back(server.name + " refuses the API key (" + is.refusal +
                     "). Correct FETTLE_API_KEY or --api-key-file and start again, or no response "
@@ -202,13 +224,14 @@ std::vector<std::string> about_peers(const Server& server, const std::vector<Ser
 }
 
 std::string summary(const Settings& settings, const Server& first) {
-  std::string text = "Send requests to " + address_for_clients(settings);
+  std::string text = "Send requests to " + address_for_clients(settings, first);
   if (settings.command.empty()) return text;
   // Ollama's list changes while it runs.
   const setup::Identity& is = first.identity;
   const bool is_fixed = !is.listed_model.empty() && is.engine != "ollama";
-  return printable(text + ". Model: " + (is_fixed ? is.listed_model : "any that the engine lists") +
-                   ". Command: `" + shown_command(settings.command, settings.api_key) + "`");
+  if (!is.has_own_api)
+    text += ". Model: " + (is_fixed ? is.listed_model : "any that the engine lists");
+  return printable(text + ". Command: `" + shown_command(settings.command, settings.api_key) + "`");
 }
 
 std::string about_unwatched(const Server& engine, const std::vector<Server>& others) {

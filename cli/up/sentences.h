@@ -20,7 +20,11 @@ std::vector<std::string> about_limits(const Settings& settings, const core::Spec
 std::string setup_command(const Settings& settings);
 
 /// Where clients and browsers find it.
-std::vector<std::string> about_addresses(const Settings& settings);
+std::vector<std::string> about_addresses(const Settings& settings, const Server& first);
+
+/// setup::coverage_of() each service, and which paths pass.
+std::vector<std::string> about_coverage(const Settings& settings, const core::Spec& spec,
+                                        const Server& first);
 
 /// `gpu1 serves Qwen3-32B (vllm, http://gpu1:8000)`, and what the server lacks.
 std::vector<std::string> about_server(const Server& server, bool has_key);

@@ -75,10 +75,7 @@ Result<std::string> why_not_up(const Server& server) {
                 server.url() + " is a Fettle gateway. Name the inference servers themselves.");
   }
   if (is.starting) return "it is starting";
-  if (!is.engine.empty() || is.needs_key) return "";
-  return fail(Code::Invalid, server.url() +
-                                 " responds, but not as an inference server: it lists no models "
-                                 "at /v1/models. Check the port.");
+  return "";
 }
 
 core::Duration wait_for_earlier_port(const Server& before,
@@ -86,7 +83,9 @@ core::Duration wait_for_earlier_port(const Server& before,
                                      const Server& up) {
   constexpr core::Duration kForKnownOther = std::chrono::minutes(15);
   constexpr core::Duration kForNewModel = std::chrono::seconds(30);
-  if (std::ranges::count(other_ports, up.address.port) > 0) return kForKnownOther;
+  if (std::ranges::count(other_ports, up.address.port) > 0 ||
+      (up.identity.has_own_api && !before.identity.has_own_api))
+    return kForKnownOther;
   return up.identity.listed_model == before.identity.listed_model ? core::Duration{0}
                                                                   : kForNewModel;
 }

@@ -90,10 +90,19 @@ class Session {
   }
 
   void greet() {
-    print("\n" + joined(about_addresses(settings_), "\n") + "\nIn another shell  " +
+    print("\n" + joined(about_addresses(settings_, up_.front()), "\n") + "\nIn another shell  " +
           settings_.cli() + " status; also requests, incidents, doctor\n" +
           joined(about_limits(settings_, spec_), "\n") + "\n");
+    print_coverage();
     if (has_verdict_) note_service();
+  }
+
+  /// Again whenever it changes, as with a new canary in --file.
+  void print_coverage() {
+    std::string text;
+    for (const std::string& line : about_coverage(settings_, spec_, up_.front()))
+      text += line + "\n";
+    if (std::exchange(coverage_, text) != text && !text.empty()) print(text);
   }
 
   void ask() {
@@ -104,8 +113,8 @@ class Session {
     const auto responses = std::make_shared<Responses>();
     const auto sleepers = std::make_shared<std::set<core::Address>>();
     const bool began = asking_.start(
-        [responses, sleepers, asked, key = settings_.api_key] {
-          *responses = ask_servers(asked, key);
+        [responses, sleepers, asked, key = settings_.api_key, engines = settings_.engines()] {
+          *responses = ask_servers(asked, key, engines);
           for (const auto& [address, one] : *responses) {
             if (one.identity.engine == "llamacpp" && is_set_to_sleep(one.numeric))
               sleepers->insert(address);
@@ -256,6 +265,7 @@ class Session {
       if (service.traffic.kind == "gateway") names.push_back(service.name);
     }
     member_.use_files(std::move(names));
+    if (member_.serves()) print_coverage();
   }
 
   void check_files() {
@@ -323,6 +333,7 @@ class Session {
   std::vector<Server> up_;  // in the order in which they came up
   EngineRecord record_;
   std::vector<std::string> engine_lines_;  // as printed last
+  std::string coverage_;                   // the same
   core::Spec spec_;
   std::string last_read_;  // of --file
   std::string write_error_;

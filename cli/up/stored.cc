@@ -21,7 +21,9 @@ void stored_fields(EngineRecord& record, const auto& field) {
   field("model", server.identity.listed_model);
   field("responds", server.identity.answers);
   field("needs_key", server.identity.needs_key);
-  field("lacks_health", server.identity.lacks_health);
+  field("health_path", server.identity.health_path);
+  field("has_own_api", server.identity.has_own_api);
+  field("judges_work", server.identity.judges_work);
   field("is_litellm", server.identity.is_litellm);
   field("api_key", record.api_key);
   field("other_ports", record.other_ports);

@@ -36,6 +36,10 @@ std::string error_of_probe(const core::Sample& sample, const core::Judgement& ju
   return sample.detail.contains(": ") ? sample.detail : "";
 }
 
+core::WallTime wall_time_of(core::Time at) {
+  return {io::Loop::wall_now().ms - ((io::Loop::now() - at) / std::chrono::milliseconds(1))};
+}
+
 }  // namespace
 
 void CauseWatcher::watch(const std::vector<core::Watch>& watches) {
@@ -55,13 +59,13 @@ void CauseWatcher::probed(const core::Sample& sample, const core::Judgement& jud
   const auto known = nodes_.find(sample.node);
   if (known == nodes_.end()) return;
   Node& node = *known->second;
+  if (const auto since = judgement.needs.gpu_error_since) search_gpu_error(known->second, *since);
   if (judgement.opinion)
     node.fails = std::ranges::any_of(judgement.opinion->classes,
                                      [](const auto& said) { return core::is_bad(said.grade); });
   const bool is_well = !node.fails && !node.is_down;
   if (sample.outcome == core::Outcome::Pass && (is_well || sample.cause.status != 0)) {
-    node.served_at = {io::Loop::wall_now().ms -
-                      ((io::Loop::now() - sample.at) / std::chrono::milliseconds(1))};
+    node.served_at = wall_time_of(sample.at);
     node.started = {};
   }
   if (is_well) {
@@ -90,17 +94,43 @@ void CauseWatcher::take(Node& node, const core::Diagnosis& found) {
   found_(node.name, found);
 }
 
+bool CauseWatcher::has_log(const Node& node) const {
+  const std::string& unit = node.part.unit;
+  return !unit.empty() && core::unit_kind(unit) != core::UnitKind::Command &&
+         !core::missing_entry(allow_, "units", unit);
+}
+
+void CauseWatcher::search_gpu_error(const std::shared_ptr<Node>& node, core::Time since) {
+  if (!has_log(*node) || io::Loop::now() < node->gpu_search_at) return;
+  node->gpu_search_at = core::kNever;
+  node->gpu_log = door_.runtime_of(node->part.unit);
+  const auto take_log = [this, weak = std::weak_ptr(node)](const auto& reading) {
+    weak.lock()->gpu_search_at = io::Loop::now() + std::chrono::seconds(2);
+    if (!reading) return;
+    const auto is_fatal = std::make_shared<bool>();
+    files_.submit(
+        host_.loop(),
+        [is_fatal, log = reading->log] {
+          *is_fatal = std::ranges::any_of(log, [](const std::string& line) {
+            return core::diagnose(core::Diagnosis::Source::ServingLog, line, {}).cause ==
+                   core::kFatalGpuCause;
+          });
+        },
+        [this, is_fatal, weak] {
+          if (const auto held = weak.lock(); held && *is_fatal) gpu_failed_(held->name);
+        });
+  };
+  node->gpu_log->read({actions::kErrorLinesRead, wall_time_of(since)}, take_log);
+}
+
 void CauseWatcher::read_log(const std::shared_ptr<Node>& node) {
   // An engine may respond to probes for a while after its fatal error.
   constexpr std::int64_t kErrorPrecedesMs = 10'000;
-  const std::string& unit = node->part.unit;
-  if (unit.empty() || core::unit_kind(unit) == core::UnitKind::Command ||
-      core::missing_entry(allow_, "units", unit))
-    return;
+  if (!has_log(*node)) return;
   const core::WallTime since =
       node->started.ms != 0 ? node->started : core::WallTime{node->served_at.ms - kErrorPrecedesMs};
   node->read_at = core::kNever;
-  node->log = door_.runtime_of(unit);
+  node->log = door_.runtime_of(node->part.unit);
   node->log->read({actions::kErrorLinesRead, since},
                   [this, weak = std::weak_ptr(node)](const auto& reading) {
                     const auto held = weak.lock();

@@ -12,11 +12,18 @@ class CauseWatcher {
  public:
   /// An empty diagnosis says that the fault is over.
   using Found = std::function<void(const std::string& node, const core::Diagnosis&)>;
+  /// The log of a node has the fatal GPU error that core::ActivityNeeds has asked about.
+  using GpuFailed = std::function<void(const std::string& node)>;
 
   /// All outlive it. Only the logs of units on the allow-list are read.
   CauseWatcher(probes::HostContext& host, io::Worker& files, actions::Door& door,
-               const core::AllowList& allow, Found found)
-      : host_(host), files_(files), door_(door), allow_(allow), found_(std::move(found)) {}
+               const core::AllowList& allow, Found found, GpuFailed gpu_failed)
+      : host_(host),
+        files_(files),
+        door_(door),
+        allow_(allow),
+        found_(std::move(found)),
+        gpu_failed_(std::move(gpu_failed)) {}
 
   void watch(const std::vector<core::Watch>& watches);
   void probed(const core::Sample& sample, const core::Judgement& judgement);
@@ -34,9 +41,13 @@ class CauseWatcher {
     core::WallTime started;
     core::Time read_at;  // of the next reading
     std::unique_ptr<actions::Runtime> log;
+    core::Time gpu_search_at;  // the same two, for a fatal GPU error of a node that is not down yet
+    std::unique_ptr<actions::Runtime> gpu_log;
   };
 
   void take(Node& node, const core::Diagnosis& found);
+  [[nodiscard]] bool has_log(const Node& node) const;
+  void search_gpu_error(const std::shared_ptr<Node>& node, core::Time since);
   void read_log(const std::shared_ptr<Node>& node);
   void search(const std::shared_ptr<Node>& node, const actions::UnitReading& reading);
 
@@ -45,6 +56,7 @@ class CauseWatcher {
   actions::Door& door_;
   const core::AllowList& allow_;
   Found found_;
+  GpuFailed gpu_failed_;
   /// Shared, so that a search on the worker can tell whether its node is gone.
   std::unordered_map<std::string, std::shared_ptr<Node>> nodes_;
 };

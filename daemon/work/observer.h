@@ -56,6 +56,8 @@ class Observer {
   std::vector<core::Opinion> opinions() const { return judge_.table(io::Loop::now()); }
   /// Each is reported with the node's opinions from now on.
   void diagnose(const std::string& node, const core::Diagnosis& diagnosis);
+  /// The node's log has a fatal GPU error.
+  void gpu_failed(const std::string& node) { judge_.gpu_failed(node); }
   void fire(const std::string& node, const core::Firings& firings);
   /// For a new leader.
   void tell_all();

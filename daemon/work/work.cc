@@ -61,7 +61,8 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_}),
       causes_(host_, parser, performer_.door(), config_.allow,
-              std::bind_front(&Observer::diagnose, &observer_)),
+              std::bind_front(&Observer::diagnose, &observer_),
+              std::bind_front(&Observer::gpu_failed, &observer_)),
       triggers_(host_, outages_, config_.allow, std::bind_front(&Observer::fire, &observer_)),
       traffic_(director_context(), config_.self),
       directors_(director_context(), std::bind_front(&Work::ask_for_directors, this),
@@ -90,6 +91,9 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       readying_(loop),
       telling_time_(loop) {
   host_.run_program = std::bind_front(&actions::Door::ask, &scripts_);
+  host_.may_upload = [this](const std::string& path) {
+    return core::allows(config_.allow, "uploads", path);
+  };
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
   performer_.replace_runners_by(
       std::bind_front(probes::replace_runner, std::ref(observer_.probe_context())));

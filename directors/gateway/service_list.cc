@@ -67,6 +67,7 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   if (!watch.model.previous.empty()) config.models.push_back(watch.model.previous);
   config.health_path = watch.health_path;
   config.engine = watch.engine;
+  config.posts_are_work = watch.judges_work;
   config.continuation = continuation.value_or(saved.continuation);
   config.proof_ended = continuation ? proof_ended : saved.proof_ended;
   std::map<std::string, const gateway::ServerConfig*> known;

@@ -65,7 +65,8 @@ core::RequestsLook look_of_attempts(const std::vector<gateway::RunningAttempt>& 
                             .prepares = attempt.prepares,
                             .looks_wrong = attempt.looks_wrong,
                             .request = attempt.request.value_or(""),
-                            .client = printable(attempt.client.value_or(""))});
+                            .client = printable(attempt.client.value_or("")),
+                            .target = attempt.target.value_or(0)});
   }
   return look;
 }

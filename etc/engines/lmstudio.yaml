@@ -4,6 +4,17 @@
 version: 1
 engines:
   - name: lmstudio
+    title: LM Studio
+    tested: false
+    recognize:
+      - {path: /v1/models, json: {/object: list, /data/0/owned_by: organization_owner}, rank: 3}
+      - {path: /props, json: {/error: "Unexpected endpoint*"}, and: {path: /v1/models, json: {/object: list}}, rank: 3}
+    names: [lmstudio, lm-studio, llmster]
+    commands: ["lm-studio*", llmster]
+    ports: [1234]
+    only_http: true
+    other_ports: [41343, 52993, 16141, 39414, 22931]   # for `lms`
+    loads_on_demand: true
     probes:
       - {name: live, kind: http, path: /v1/models, interval: 5s, timeout: 5s, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

@@ -4,6 +4,19 @@
 version: 1
 engines:
   - name: ollama
+    title: Ollama
+    recognize:
+      # A canary would swap models at a llama-swap whose list does not show the loaded one.
+      - path: /api/version
+        json: {/version: "*"}
+        and: {path: /v1/models, json: {/object: list}}
+        unless: {path: /v1/models, json: {/data/0/owned_by: llama-swap, /data/0/status/value: none}}
+        rank: 3
+    names: [ollama]
+    commands: ["ollama* serve", "ollama* start"]
+    ports: [11434]
+    only_http: true
+    loads_on_demand: true
     probes:
       - {name: live, kind: http, path: /api/version, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

@@ -7,6 +7,16 @@
 version: 1
 engines:
   - name: sglang
+    title: SGLang
+    recognize:
+      - {path: /metrics, line: "sglang:", rank: 1}
+      - {path: /v1/models, json: {/data/0/owned_by: sglang}}
+    names: [sglang]
+    commands: [sglang serve, sglang.launch_server]
+    ports: [30000]
+    host: {flags: [--host], default: 127.0.0.1}
+    port: {flags: [--port], default: "30000"}
+    certificate: {flags: [--ssl-certfile, --ssl_certfile]}
     probes:
       - {name: live, kind: http, path: /health, timeout: 25s, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

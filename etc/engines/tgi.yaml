@@ -3,6 +3,17 @@
 version: 1
 engines:
   - name: tgi
+    title: TGI
+    aliases: [text-generation-inference]
+    tested: false
+    recognize:
+      - {path: /metrics, line: tgi_, rank: 1}
+      - {path: /info, json: {/router: text-generation-router}}
+    names: [text-generation]
+    commands: [text-generation-launcher]
+    container_port: 80
+    host: {flags: [--hostname], variable: HOSTNAME}
+    port: {flags: [--port, -p], variable: PORT, default: "3000"}
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

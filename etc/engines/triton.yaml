@@ -6,6 +6,16 @@
 version: 1
 engines:
   - name: triton
+    title: Triton
+    aliases: [tritonserver]
+    recognize:
+      - {path: /metrics, line: nv_inference_, rank: 0}   # it may show the counters of a vLLM inside it
+      - {path: /v2/health/live, unless: {path: /info}, rank: 6}   # not a web server that has every path
+    names: [triton]
+    commands: [tritonserver]
+    ports: [8000]
+    host: {flags: [--http-address], default: 0.0.0.0}
+    port: {flags: [--http-port], default: "8000"}
     probes:
       - {name: live, kind: http, path: /v2/health/live, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

@@ -7,6 +7,16 @@
 version: 1
 engines:
   - name: vllm
+    title: vLLM
+    recognize:
+      - {path: /metrics, line: "vllm:", rank: 1}
+      - {path: /v1/models, json: {/data/0/owned_by: vllm}}
+    names: [vllm]
+    commands: [vllm serve, vllm.entrypoints.openai.api_server]
+    ports: [8000]
+    host: {flags: [--host], default: 0.0.0.0}
+    port: {flags: [--port], default: "8000"}
+    certificate: {flags: [--ssl-certfile, --ssl_certfile]}
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

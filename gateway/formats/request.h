@@ -33,9 +33,13 @@ struct Route {
   Api api = Api::Other;
   std::string stored_id;    // the stored response that the path names
   std::string_view engine;  // the only profile at which it passes by default; empty: at all
+  bool is_own_api = false;  // Inference at a path whose effects Fettle does not know
 };
 /// `path`: without its query, as it was sent. Only an exact spelling passes.
 Route route_of(std::string_view method, std::string_view path);
+/// The route at a service whose POSTs are all work. Only the common APIs are known there: any
+/// program may have a `/predict`, and it may start a job that must not run twice.
+Route as_work(Route route, std::string_view method, std::string_view path);
 /// For a request at which an engine of that profile may not check its API key: a path at which it
 /// does. Empty for all others. `target`: the path and the query.
 std::string_view key_check_for(std::string_view engine, std::string_view method,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "core/model/request_kind.h"
 #include "gateway/formats/request.h"
 
 namespace fettle::gateway {
@@ -204,6 +205,16 @@ Route route_of(std::string_view method, std::string_view path) {
             .engine = known.engine};
   }
   return {};
+}
+
+Route as_work(Route route, std::string_view method, std::string_view path) {
+  const core::RequestKind kind = core::request_kind_of(path);
+  const bool is_common = route.api != Api::Other || path.starts_with("/v1/") ||
+                         kind == core::RequestKind::Embeddings || kind == core::RequestKind::Rerank;
+  const bool is_own =
+      route.is == Route::Is::Closed || (route.is == Route::Is::Inference && !is_common);
+  if (method != "POST" || !is_own) return route;
+  return {.is = Route::Is::Inference, .stored_id = "", .engine = "", .is_own_api = true};
 }
 
 std::string_view key_check_for(std::string_view engine, std::string_view method,

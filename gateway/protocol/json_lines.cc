@@ -61,6 +61,7 @@ void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
   f("wait_is_fixed", v.wait_is_fixed), f("engine", v.engine), f("keep_alive", v.keep_alive);
   f("transparent", v.transparent), f("also_listen", v.also_listen);
+  f("posts_are_work", v.posts_are_work);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }
@@ -113,6 +114,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("first_token_us", v.first_token), f("client_paced", v.client_paced);
   f("due", v.due), f("model", v.model), f("prepares", v.prepares);
   f("looks_wrong", v.looks_wrong), f("request", v.request), f("client", v.client);
+  f("target", v.target);
 }
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);

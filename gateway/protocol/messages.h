@@ -91,6 +91,7 @@ struct ServiceConfig {
   /// size.
   bool transparent = false;
   std::vector<std::string> also_listen;  // they stand for `listen`
+  bool posts_are_work = false;           // see as_work()
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };
 
@@ -222,6 +223,8 @@ struct RunningAttempt {
   // Only after core::kUnservedAfter, which keeps the list short.
   std::optional<std::string> request;  // its X-Request-Id
   std::optional<std::string> client;
+  /// A hash of its method and path, unless that is an API for text.
+  std::optional<std::uint64_t> target;
 };
 
 struct ServiceStatus {

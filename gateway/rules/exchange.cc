@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
@@ -327,8 +328,13 @@ void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const 
     into.push_back(attempt->running(now));
     const bool upload_is_slow = uploading_ && attempt->sent && !attempt->port->is_behind();
     const bool has_ended = opinion_.doubts(*attempt) && opinion_.has_doubted_ended();
+    // Such a stream may be silent for ever.
+    const bool is_event_stream = request_.route.is_own_api &&
+                                 framing_of(value_of(attempt->response.headers, "content-type"));
     into.back().client_paced =
-        has_ended || stream_.is_behind() || attempt->paused || upload_is_slow;
+        has_ended || stream_.is_behind() || attempt->paused || upload_is_slow || is_event_stream;
+    if (request_.route.api == Api::Other)
+      into.back().target = stable_hash(origin_.method + " " + origin_.path);
     if (now - began_ < core::kUnservedAfter) continue;
     into.back().request = trace_->id();
     into.back().client = origin_.client;

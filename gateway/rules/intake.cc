@@ -302,6 +302,8 @@ void Intake::hand_over(bool whole) {
                        RefusalReason::ModelNotFound);
   }
   if (checks_key(*service, [this, whole] { hand_over(whole); })) return;
+  if (service->config()->posts_are_work)
+    request_->route = as_work(request_->route, request_->head.method, request_->head.path());
   request_->body.shrink_to_fit();
   request_->kept.set(request_->body.size());
   services_.note_request(*service);

@@ -151,7 +151,8 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
   if (is_copy) attempt.mark_as_copy();
   attempt.config = service_.config();
   attempt.needs_preparing = request_.facts.needs_preparing;
-  attempt.is_opaque = attempt.config->transparent && request_.route.is == Route::Is::Closed;
+  attempt.is_opaque = request_.route.is_own_api ||
+                      (attempt.config->transparent && request_.route.is == Route::Is::Closed);
   attempt.earlier_lead = blame.lead();
   attempt.body_hash = blame.body_hash();
   attempt.continues = rest.has_value();

@@ -22,7 +22,7 @@ struct Request {
     return route.stored_id.empty() ? facts.stored_id : route.stored_id;
   }
   [[nodiscard]] bool is_repeatable() const {
-    return route.is == Route::Is::Inference && whole && !facts.stateful;
+    return route.is == Route::Is::Inference && whole && !facts.stateful && !route.is_own_api;
   }
   /// Of the other requests that pass, only those about a stored response change anything.
   [[nodiscard]] bool may_be_sent_twice() const {

@@ -1,6 +1,6 @@
 file(GLOB_RECURSE api_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 fettle_library(api SOURCES ${api_sources}
-  LINKS fettle_io fettle_core nlohmann_json::nlohmann_json PkgConfig::websockets)
+  LINKS fettle_io fettle_core fettle_spec nlohmann_json::nlohmann_json PkgConfig::websockets)
 
 # The web page is part of the daemon. Its generated file is compiled alone, so a change is quick.
 file(GLOB page CONFIGURE_DEPENDS page/*.html page/*.css page/*.js page/*.svg)

@@ -2,7 +2,6 @@
 // looks no name up. Pure.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -21,19 +20,6 @@ enum class Scheme : std::uint8_t {
   Either,  // of a member, which always uses TLS; it must name its host, and a URL its port
 };
 
-struct UsualPort {
-  std::string_view engine;
-  std::uint16_t port;
-};
-/// Where the engines listen unless they are told otherwise. Of two entries, the first is the
-/// default in a spec, and the second that of newer releases.
-inline constexpr std::array<UsualPort, 7> kUsualPorts{{{"vllm", 8000},
-                                                       {"triton", 8000},
-                                                       {"llamacpp", 8080},
-                                                       {"llamacpp", 9931},
-                                                       {"lmstudio", 1234},
-                                                       {"ollama", 11434},
-                                                       {"sglang", 30000}}};
 inline constexpr std::uint16_t kUsualGatewayPort = 8080;
 
 /// `host:port`, perhaps with a scheme before it and a path of the inference APIs after it. A port

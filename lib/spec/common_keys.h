@@ -10,9 +10,9 @@
 namespace fettle::spec {
 
 inline constexpr std::array kCommonKeyNames{
-    "probes",        "model",  "hang_after", "keep_trying", "restart_slow", "agreement",
-    "quiet_crashes", "errors", "mode",       "engine",      "traffic",      "slo",
-    "builtin",       "auth",   "tls",        "headers",     "divert",       "confirm_gap"};
+    "probes", "model",   "hang_after", "keep_trying", "restart_slow", "agreement", "quiet_crashes",
+    "errors", "mode",    "engine",     "traffic",     "slo",          "builtin",   "auth",
+    "tls",    "headers", "divert",     "confirm_gap", "judge_by_work"};
 
 /// Moves them out of `root`, and checks all but `probes`. Beside `services` they stay, and are
 /// errors: there they are more likely a service's keys that lack their indentation.

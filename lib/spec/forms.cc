@@ -15,16 +15,13 @@ namespace fettle::spec {
 namespace {
 
 /// A word of the language and another name for it, both as folded() gives them.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 16> kSynonyms{{
+constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kSynonyms{{
     {"true", "yes"},
     {"true", "on"},
     {"false", "no"},
     {"false", "off"},
     {"warn", "warning"},
     {"warning", "warn"},
-    {"llamacpp", "llamaserver"},
-    {"tgi", "textgenerationinference"},
-    {"triton", "tritonserver"},
     {"monday", "mon"},
     {"tuesday", "tue"},
     {"wednesday", "wed"},

@@ -287,7 +287,8 @@ void parse_allow(Report& report, const Value& value, MemberFile& member) {
       "users", core::is_user_name, "login names or user IDs, as in `restart_user`");
   if (!users.empty()) member.allow["users"] = std::move(users);
   for (const auto& [word, type] :
-       {std::pair("env", core::OptionType::Text), std::pair("logs", core::OptionType::File)}) {
+       {std::pair("env", core::OptionType::Text), std::pair("logs", core::OptionType::File),
+        std::pair("uploads", core::OptionType::File)}) {
     if (auto patterns = patterns_of(reader, word, type); !patterns.empty())
       member.allow[word] = std::move(patterns);
   }

@@ -81,6 +81,7 @@ Shape shape_of(core::MapOf names) {
   if (names == core::MapOf::Variables)
     return {is_reading, "the name of a variable: letters, digits and '_'"};
   if (names == core::MapOf::Patterns) return {core::is_line_pattern, core::kLinePatternInWords};
+  if (names == core::MapOf::Places) return {is_pointer, "a place in JSON such as /data/0/status"};
   if (names == core::MapOf::Headers) {
     return {is_header, "the name of a header, but for those that Fettle writes itself"};
   }

@@ -278,21 +278,35 @@ Parsed parse_tests(const std::vector<core::SourceFile>& files) {
   return parsed;
 }
 
+namespace {
+
+Engines read_engines(Engines engines, const std::vector<core::SourceFile>& files,
+                     std::vector<Diagnostic>& wrong) {
+  core::Spec spec;
+  Names names;
+  References references;
+  for (const Document& document : read_all(files, wrong)) {
+    Report report{document.file, Strictness::Apply, wrong};
+    parse_engines({report, spec, names, references, engines}, document.root);
+  }
+  return engines;
+}
+
+}  // namespace
+
 const Engines& builtin_engines() {
   static const Engines known = [] {
-    core::Spec spec;
-    Names names;
-    References references;
-    Engines engines;
     std::vector<Diagnostic> wrong;
-    for (const Document& document : read_all(engine_files(), wrong)) {
-      Report report{document.file, Strictness::Apply, wrong};
-      parse_engines({report, spec, names, references, engines}, document.root);
-    }
+    Engines engines = read_engines({}, engine_files(), wrong);
     FETTLE_ASSERT_MSG(wrong.empty(), "etc/engines is not valid");
     return engines;
   }();
   return known;
+}
+
+Engines engines_with(const core::SourceFile& file) {
+  std::vector<Diagnostic> ignored;
+  return read_engines(builtin_engines(), {{file.name, as_utf8(file.text)}}, ignored);
 }
 
 std::vector<std::string> names_of(const Engines& engines) {

@@ -1,4 +1,4 @@
-// Probes: what a service watches, and the profiles of engines, which are lists of probes too.
+// Probes: what a service or the profile of an engine watches.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -7,7 +7,6 @@
 #include "core/model/declared.h"
 #include "core/model/host_probes.h"
 #include "core/model/look_rules.h"
-#include "spec/engines.h"
 #include "spec/keys.h"
 #include "spec/old_forms.h"
 #include "spec/text.h"
@@ -16,6 +15,14 @@ namespace fettle::spec {
 namespace {
 
 const std::vector<std::string> kLaterProbes{"dns", "icmp", "nccl", "slow", "saturation"};
+
+/// A model is slower than a health path, and each request costs it more.
+void pace_as_canary(core::ProbeSpec& probe) {
+  probe.interval = std::chrono::seconds(30);
+  probe.timeout = std::chrono::minutes(1);
+  probe.fall = 2;
+  probe.rise = 1;
+}
 
 /// What the probe is by its kind alone; what was said of another kind does not hold for it.
 void become(core::ProbeSpec& probe, const core::KindSpec& kind) {
@@ -33,12 +40,40 @@ void become(core::ProbeSpec& probe, const core::KindSpec& kind) {
     probe.fall = standard.fall;
     probe.rise = standard.rise;
   }
-  if (!core::is_canary(probe.question())) return;
-  // A language model is slower than a health path, and each question costs it more.
-  probe.interval = std::chrono::seconds(30);
-  probe.timeout = std::chrono::minutes(1);
-  probe.fall = 2;
-  probe.rise = 1;
+  if (core::is_canary(probe.question())) pace_as_canary(probe);
+}
+
+/// An `http` probe that posts gives the node work, so it is a canary.
+void take_own_request(Reader& reader, core::ProbeSpec& probe) {
+  core::Options& options = probe.options;
+  const auto refuse = [&](const char* key, const char* message, const char* expected) {
+    const Value* given = reader.take(key);
+    reader.wrong(given == nullptr ? reader.value() : *given, key, message, expected);
+  };
+  const bool has_body = options.contains("body") || options.contains("file");
+  if (has_body) options.try_emplace("method", std::string("POST"));
+  const std::string method = core::text_option(options, "method");
+  const bool posts = !method.empty() && method != "GET";
+  if (has_body && !posts) refuse("method", "a GET has no body", "POST or PUT");
+  if (options.contains("file") && options.contains("content_type") && options.contains("body"))
+    refuse("content_type", "`file` would be the whole body", "no `content_type`, or no `body`");
+  if (posts == core::is_canary(probe.question())) return;
+  if (posts && !reader.has("path")) refuse("path", "'path' is missing", "where the canary posts");
+  probe.from = posts ? core::kCanary.from : core::From::Each;
+  probe.fault_class = posts ? core::kCanary.fault_class : core::FaultClass::Service;
+  if (posts) pace_as_canary(probe);
+}
+
+void check_queue(Reader& reader, const core::ProbeSpec& probe) {
+  const std::string name = core::text_option(probe.options, "queue");
+  const auto reads_it = [&](const char* key) {
+    return core::texts_option(probe.options, key).contains(name);
+  };
+  if (name.empty() || reads_it("json") || reads_it("metrics")) return;
+  const Value* given = reader.take("queue");
+  reader.wrong(given == nullptr ? reader.value() : *given, "queue",
+               "there is no reading named '" + shown(name) + "'",
+               "a name from `json` or `metrics`, as in `json: {jobs: /queue_size}, queue: jobs`");
 }
 
 /// What a probe is told to read has a name of its own.
@@ -60,8 +95,7 @@ void check_readings(Reader& reader, const core::KindSpec& kind) {
 
 /// A canary, an engine's counters and users' requests are judged beside each other
 /// (core/detect/signals.h): their kinds keep their class, and no other kind may take it.
-void check_class(Reader& reader, const core::KindSpec& kind, const core::ProbeSpec& probe) {
-  const core::Question own{kind.fault_class, kind.from};
+void check_class(Reader& reader, const core::Question& own, const core::ProbeSpec& probe) {
   const auto judged_beside = [](const core::Question& question) {
     return core::is_canary(question) || core::is_progress(question) || question == core::kUsers;
   };
@@ -69,7 +103,7 @@ void check_class(Reader& reader, const core::KindSpec& kind, const core::ProbeSp
   if (!judged_beside(probe.question()) && !judged_beside(own)) return;
   const Value* given = reader.take("class");
   reader.report().add(given->place, reader.path_of("class"),
-                      "a probe of kind " + kind.name + " cannot speak for the class " +
+                      "a probe of kind " + probe.kind + " cannot speak for the class " +
                           std::string(to_string(probe.fault_class)),
                       "leave `class` out");
 }
@@ -87,9 +121,14 @@ void change_probe(Section& section, Reader& reader, const core::KindSpec& kind,
   if (reader.has("longest_prefill") && !reader.has("by_steps")) options.erase("by_steps");
   probe.options = std::move(options);
   check_readings(reader, kind);
+  if (kind.name == "http") take_own_request(reader, probe);
+  check_queue(reader, probe);
+  const bool is_canary = core::is_canary(probe.question());
+  const core::Question own =
+      is_canary ? core::kCanary : core::Question{kind.fault_class, kind.from};
   take_keys(section, reader, probe, core::readings_of(kind, probe.options));
   take_expect_status(reader, probe);
-  if (reader.has("class")) check_class(reader, kind, probe);
+  if (reader.has("class")) check_class(reader, own, probe);
 }
 
 /// Adds a probe to those of the profile (the first `of_profile`), or changes the one of its name.
@@ -126,15 +165,6 @@ void parse_probes(Section& section, Reader& reader, std::vector<core::ProbeSpec>
   reader.each("probes", [&](const Value& probe, const std::string& path) {
     parse_probe(section, probes, of_profile, taken, probe, path);
   });
-}
-
-void parse_engine(Section& section, const Value& item, const std::string& path) {
-  Reader reader(section.report, item, path);
-  const std::string name = take_name(section, reader, section.names.engines);
-  Engine engine;
-  need_some(reader, "probes", "what a service of this engine is watched by");
-  parse_probes(section, reader, engine.probes);
-  section.engines.insert_or_assign(name, std::move(engine));
 }
 
 }  // namespace fettle::spec

@@ -94,8 +94,8 @@ void parse_node(Section& section, core::ServiceSpec& service, Addresses& taken, 
                 const std::string& path) {
   Reader reader(section.report, item, path);
   if (!service.access.tls.ca.empty()) reader.set_scheme(Scheme::Https);
-  const auto* usual = std::ranges::find(kUsualPorts, service.engine, &UsualPort::engine);
-  if (usual != kUsualPorts.end()) reader.set_usual_port(usual->port);
+  const std::vector<std::uint16_t>& usual = section.engines.at(service.engine).ports;
+  if (!usual.empty()) reader.set_usual_port(usual.front());
   core::NodeSpec node;
   node.name = take_name(section, reader, section.names.nodes);
   take_keys(section, reader, node);
@@ -169,6 +169,11 @@ void check_engine(Section& section, Reader& reader, std::string& engine) {
     engine = *std::move(known);
     return;
   }
+  for (const auto& [name, profile] : section.engines) {
+    if (!match_word(engine, profile.aliases)) continue;
+    engine = name;
+    return;
+  }
   const std::string list = joined(names);
   reader.wrong(*reader.take("engine"), "engine", "'" + shown(engine) + "' is not known here",
                "one of " + list, nearest(engine, names));
@@ -210,6 +215,19 @@ void leave_out(core::ServiceSpec& service, const std::vector<core::ProbeSpec>& o
     return (probe.from == core::From::Director && !directed) ||
            (names_model(probe) && service.model.id.empty());
   });
+}
+
+/// What a service has of its profile beside the probes.
+void add_profile(Section& section, Reader& reader, core::ServiceSpec& service) {
+  const Engine& profile = section.engines.at(service.engine);
+  if (!reader.has("judge_by_work")) service.judges_work = profile.judges_work;
+  const auto has_queue = [](const core::ProbeSpec& one) { return one.options.contains("queue"); };
+  if (service.judges_work || std::ranges::any_of(service.probes, has_queue))
+    section.spec.gates["judge_by_work"] = core::kGateAnyServer;
+  if (service.traffic.kind != core::kGatewayKind || profile.paths.empty()) return;
+  std::vector<std::string> paths = core::list_option(service.traffic.options, "paths");
+  paths.insert(paths.end(), profile.paths.begin(), profile.paths.end());
+  service.traffic.options["paths"] = std::move(paths);
 }
 
 /// A probe that looks from the director needs one.
@@ -261,9 +279,8 @@ void check_min_healthy(Reader& reader, const core::ServiceSpec& service) {
 
 /// The comparison of results is part of a canary.
 void check_agreement(Reader& reader, const core::ServiceSpec& service) {
-  const auto compares = [](const core::ProbeSpec& probe) { return is_canary(probe.question()); };
   if (service.agreement != core::Agreement::Enforce) return;
-  if (std::ranges::any_of(service.probes, compares)) return;
+  if (std::ranges::any_of(service.probes, &core::ProbeSpec::asks_model)) return;
   reader.report().warn(reader.take("agreement")->place, reader.path_of("agreement"),
                        "the service has no canary, so no results are compared: set `engine`");
 }
@@ -313,6 +330,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
   name_servers(service);
   check_discover(reader, service);
   leave_out(service, section.engines.at(service.engine).probes);
+  add_profile(section, reader, service);
   apply_version(section, reader, service, path);
   if (std::ranges::count(service.probes, "exec", &core::ProbeSpec::kind) > 0)
     section.references.hosts.push_back({.file = section.report.file,

@@ -28,6 +28,8 @@ class HostContext {
   /// Runs the program of a script probe, which ends when the result is dropped. It may be empty.
   std::function<std::shared_ptr<void>(core::RunProgram, std::function<void(core::TaskResult)>)>
       run_program;
+  /// Whether `allow.uploads` has the file. It may be empty.
+  std::function<bool(const std::string& path)> may_upload;
 
   io::Loop& loop() const { return loop_; }
   const Settings& settings() const { return settings_; }

@@ -28,7 +28,7 @@ const Answer kTiny = models(entry("tiny", "llamacpp"));
 /// What setup hears of a server with these paths. Every other path gets `otherwise`.
 Answers interview(const Answers& server, const Answer& otherwise = kNoPath) {
   Answers heard;
-  for (const char* path : kQuestions) {
+  for (const std::string& path : questions()) {
     if (is_asked(path, heard)) heard[path] = server.contains(path) ? server.at(path) : otherwise;
   }
   return heard;

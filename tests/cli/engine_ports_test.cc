@@ -74,7 +74,7 @@ TEST(EnginePorts, LlamaServeIsLlamaServer) {
                       .networks = {{"default", {.ip = "172.18.0.2"}}},
                       .listening = {9931}};
   EXPECT_EQ(engine_addresses({one}, one), (std::vector<core::Address>{{"172.18.0.2", 9931}}));
-  EXPECT_FALSE(names_llama_server("ollama serve"));
+  EXPECT_EQ(engine_named_in("ollama serve"), "ollama");
 }
 
 TEST(EnginePorts, LmStudiosControlPortIsNoSecondNode) {

@@ -73,7 +73,7 @@ TEST(SetupPlan, ServersThatDifferGetNoModelAndTheGenericEngine) {
   Found found = site();
   found.servers[kB].identity.model = "another";
   EXPECT_EQ(spec_for(found).services.at(0).model.id, "");
-  found.servers[kB].identity = {.answers = true, .engine = "ollama", .lacks_health = true};
+  found.servers[kB].identity = {.answers = true, .engine = "ollama", .health_path = "/v1/models"};
   EXPECT_EQ(spec_for(found).services.at(0).engine, "generic");
 }
 

@@ -161,7 +161,7 @@ TEST(SetupEngines, TheModelIsNeitherAnAdapterNorOneOnOllamasDisk) {
 
 TEST(SetupEngines, AWebServerThatAnswersEveryPathIsNoEngine) {
   Answers answers;
-  for (const char* path : kQuestions) answers[path] = {200, R"({"version":"1"})"};
+  for (const std::string& path : questions()) answers[path] = {200, R"({"version":"1"})"};
   EXPECT_EQ(identify(answers).engine, "");
   EXPECT_EQ(identify({{"/info", {200, std::string(100'000, '[')}}}).engine, "");
 }

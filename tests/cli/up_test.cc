@@ -101,7 +101,7 @@ TEST(UpServers, AreRefusedIfWaitingWouldNotHelp) {
   Server server = read_urls({"gpu1:1"}).at(0);
   server.numeric = {"10.0.0.1", 1};
   server.identity = setup::identify({{"/v1/models", {404, ""}}});
-  EXPECT_TRUE(why_not_up(server).error().what.contains("not as an inference server"));
+  EXPECT_EQ(why_not_up(server), "") << "any HTTP server will do";
   server.identity.tls = setup::Tls{.problem = "self-signed"};
   EXPECT_TRUE(why_not_up(server).error().what.contains("Write https://gpu1:1"));
   server.https = true;

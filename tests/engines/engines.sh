@@ -13,10 +13,11 @@ declare -A version=([llamacpp]=9222 [ollama]=0.24.0) # as in docs/guide/engines.
 
 usage() {
   cat >&2 <<'TEXT'
-usage: ./dev engines [--only llamacpp|ollama|vllm|trained|sdk|agents] [--from-path] [--if-possible] [--record]
+usage: ./dev engines [--only llamacpp|ollama|vllm|trained|sdk|agents|services] [--from-path] [--if-possible] [--record]
        ./dev engines --newest [--llamacpp PROGRAM] [--ollama PROGRAM] [--record]
   --only NAME     this engine alone; trained: the trained models for llama.cpp and Ollama;
-                  sdk: OpenAI's Python SDK; agents: coding agents and SDKs for Node.js
+                  sdk: OpenAI's Python SDK; agents: coding agents and SDKs for Node.js;
+                  services: six servers that are no chat engines
   --from-path     use llama-server and ollama from PATH, even where conda-forge is available
   --if-possible   exit with 0 also if an engine is not available
   --record        record the captures in tests/probes/engines/ from the real programs
@@ -101,8 +102,8 @@ only_path=no optional=no record=no newest=no
 while [ $# -gt 0 ]; do
   case $1 in
     --only)
-      [[ ${2:-} =~ ^(llamacpp|ollama|vllm|trained|sdk|agents)$ ]] || {
-        say "'${2:-}' cannot be installed (expected llamacpp, ollama, vllm, trained, sdk or agents)"
+      [[ ${2:-} =~ ^(llamacpp|ollama|vllm|trained|sdk|agents|services)$ ]] || {
+        say "'${2:-}' cannot be installed (expected llamacpp, ollama, vllm, trained, sdk, agents or services)"
         exit 2
       }
       names=("$2")
@@ -133,7 +134,7 @@ fi
 [ "${#named[@]}" = 0 ] || usage 2
 if [ "${#names[@]}" = 0 ]; then
   names=(llamacpp ollama)
-  [ "$only_path" = yes ] || names+=(vllm trained sdk agents)
+  [ "$only_path" = yes ] || names+=(vllm trained sdk agents services)
 elif [[ $only_path == yes && ${names[0]} == vllm ]]; then
   say "--from-path does not apply to vllm: the plug-in that runs it on a CPU fits only one version"
   exit 2
@@ -149,6 +150,8 @@ for name in "${names[@]}"; do
     "$here/gateway/install.sh" "$folder" || missing=yes
   elif [ "$name" = agents ]; then
     "$here/agents/install.sh" "$folder" || missing=yes
+  elif [ "$name" = services ]; then
+    "$here/services/install.sh" "$folder" || missing=yes
   elif get "$name"; then
     available+=("$name")
     say "$name is $(realpath "$folder/bin/${program[$name]}")"

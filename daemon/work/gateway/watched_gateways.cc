@@ -47,13 +47,10 @@ void DirectorWatcher::watch_probes(const std::vector<core::Watch>& watches) {
   has_spec_ = has_spec_ || !watches.empty();
   gateway_host_.canaries.clear();
   gateway_host_.probed.clear();
-  const auto is_canary = [](const core::ProbeSpec& probe) {
-    return core::is_canary(probe.question());
-  };
   for (const core::Watch& watch : watches) {
     GatewayHost::Probed& probed = gateway_host_.probed[watch.service];
     probed = {watch.access, std::max(probed.start_period, core::start_period_of(watch.probes))};
-    if (std::ranges::none_of(watch.probes, is_canary)) continue;
+    if (std::ranges::none_of(watch.probes, &core::ProbeSpec::asks_model)) continue;
     gateway_host_.canaries[watch.node] = {.service = watch.service,
                                           .node = watch.node,
                                           .address = watch.address,

@@ -18,6 +18,7 @@
 #include "core/health/outage_reports.h"
 #include "core/health/troubles.h"
 #include "core/repair/runs.h"
+#include "spec/engines.h"
 
 namespace fettle::api {
 
@@ -177,7 +178,7 @@ class Doctor {
   }
 
   void engine(const core::ServiceSpec& service) {
-    if (service.engine == "tgi" || service.engine == "lmstudio") {
+    if (!spec::profile_of(service.engine).tested) {
       add(std::nullopt, "the profile " + service.engine +
                             " was written after the engine's public sources, and has not met a "
                             "real one yet. Compare: fettle nodes " +
@@ -186,10 +187,16 @@ class Doctor {
     const bool asked = std::ranges::any_of(service.probes, [](const core::ProbeSpec& probe) {
       return core::is_canary(probe.question());
     });
-    if (!asked) {
+    if (!asked && service.judges_work) {
+      add(std::nullopt,
+          "it has no canary, so wrong results and errors with status 200 go unnoticed. Add a "
+          "probe of kind http with a `body`");
+    } else if (!asked) {
       add(std::nullopt,
           "it has no canary, so only users would notice a hang behind a green "
           "health path. Name its `engine`, or add a probe of kind inference");
+    } else if (std::ranges::none_of(service.probes, &core::ProbeSpec::asks_model)) {
+      return;
     } else if (service.model.id.empty()) {
       add(std::nullopt, "without `model: {id: NAME}` another model there is no fault");
     } else if (!service.model.previous.empty()) {

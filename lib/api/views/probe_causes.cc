@@ -91,7 +91,7 @@ std::optional<Cause> health_cause(const core::ServiceSpec& service, const core::
   return probe.kind == "tcp" ? std::nullopt : tls_cause(service, result);
 }
 
-std::optional<Cause> canary_cause(const ProbeResult& result) {
+std::optional<Cause> canary_cause(const core::ProbeSpec& probe, const ProbeResult& result) {
   if (result.outcome == Outcome::WrongModel) {
     return Cause{"model", "Correct `model` in the spec, or start the node with that model."};
   }
@@ -105,6 +105,8 @@ std::optional<Cause> canary_cause(const ProbeResult& result) {
                        (result.outcome == Outcome::CannotProbe && result.cause->status >= 400);
   const bool errs = result.outcome == Outcome::BadStatus || result.outcome == Outcome::BadBody;
   if (!refused && !errs) return std::nullopt;
+  if (!probe.asks_model())
+    return Cause{"request", "Send the same request yourself, and correct the probe's keys."};
   return Cause{"request",
                "The node does not take the canary's request. If it writes no text, as a node for "
                "embeddings or reranking, set `request.kind` or `request.path` at the canary. "
@@ -129,7 +131,7 @@ Cause cause_of(const core::ServiceSpec& service, const core::ProbeSpec& probe,
   }
   std::optional<Cause> cause = key_cause(service, result);
   if (!cause && probe.from == core::From::Each) cause = health_cause(service, probe, result);
-  if (!cause && canary) cause = canary_cause(result);
+  if (!cause && canary) cause = canary_cause(probe, result);
   if (!cause && core::is_progress(probe.question())) cause = metrics_cause(service, result);
   return cause.value_or(Cause{});
 }

@@ -66,6 +66,7 @@ struct RequestLook {
   bool looks_wrong = false;  // its text is in a loop
   std::string request{};     // its X-Request-Id. Both are told only after kUnservedAfter
   std::string client{};
+  std::uint64_t target = 0;  // a hash of its method and path, unless that is an API for text
 };
 
 struct RequestsLook {

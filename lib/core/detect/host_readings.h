@@ -18,6 +18,8 @@ inline constexpr const char* kXidSource = "xid_source";
 inline constexpr const char* kIdleUnknown = "idle_unknown";
 /// Of `process`: the limit of a spin on this host now, with its reason. Left out if it has none.
 inline constexpr const char* kSpinLimit = "spin_limit";
+/// Of `process`, and a flag: jobs have waited in the node's queue for a minute while it rests.
+inline constexpr const char* kQueueStalls = "queue_stalls";
 
 /// Empty if it is left out.
 inline std::string text_reading(const Values& readings, const char* name) {

@@ -43,7 +43,7 @@ void Signals::watch(const std::vector<Watch>& watches) {
 
 Outcome Signals::outcome(const std::string& service, const Question& question, const Sample& sample,
                          Outcome seen) {
-  speeds_[service].observe(question, sample);
+  if (!sample.untimed) speeds_[service].observe(question, sample);
   if (const auto local = activities_.find(sample.node); local != activities_.end())
     local->second.probed(question, sample, seen);
   if (is_progress(question) && seen == Outcome::Pass) {
@@ -90,6 +90,7 @@ Outcome Signals::canary(const std::string& service, const Sample& sample, Outcom
   // A queue that is full while the counters stand only spares the canary its timeout.
   if (seen == Outcome::Full && still_stands(sample.node)) seen = Outcome::Timeout;
   in_vain_[sample.node] = seen == Outcome::Timeout;
+  if (sample.untimed) return seen;
   if (seen == Outcome::Pass) return speeds_[service].crawls(sample) ? Outcome::Crawls : seen;
   if (seen != Outcome::CannotProbe && sleeps(sample.node)) return Outcome::Nothing;
   if (seen != Outcome::Timeout) return seen;

@@ -65,6 +65,10 @@ class Signals {
   std::optional<AppliedLimit> limit(const std::string& node) const;
   /// See NodeActivity::read().
   ActivityNeeds processes(Sample& sample);
+  /// See NodeActivity::gpu_failed().
+  void gpu_failed(const std::string& node) {
+    if (activities_.contains(node)) activities_.at(node).gpu_failed();
+  }
   /// The figures behind Crawls or NoProgress.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
                                          Outcome outcome) const;

@@ -163,6 +163,7 @@ void UserRequests::ended(const std::string& server, const EndedRequest& request,
 void UserRequests::rescued(const RescuedRequest& request, Time at) {
   const std::string& server = request.server.empty() ? last_bad_ : request.server;
   if (!is_saved(request.result)) {
+    judge_.lost(request, at);
     const auto losses = losses_.find(server);
     if (losses != losses_.end())
       losses->second.lost(request.had_begun ? Loss::Cut : Loss::Failed, at);

@@ -26,7 +26,7 @@ std::string first_to_ask(const State& state, const ServiceSpec& service) {
 
 bool compares_results(const State& state, const ServiceSpec& service) {
   return state.level >= kGateAgreement && service.agreement != Agreement::Off &&
-         !service.observes && has_canary(service);
+         !service.observes && std::ranges::any_of(service.probes, &ProbeSpec::asks_model);
 }
 
 const NodeAgreement& agreement_of(const State& state, const std::string& node) {

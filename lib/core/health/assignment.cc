@@ -270,7 +270,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           if (spec.parts.empty()) watch.parts = {{spec.host, spec.unit, spec.gpus}};
         }
         watch.errors = service.errors;
-        watch.hangs = {hang_after_of(service), has_canary(service)};
+        watch.hangs = {hang_after_of(service), has_canary(service), service.judges_work};
         watch.triggers = triggers_at(state, spec, member);
         watch.follows_container = spec.follows_container;
         watch.version = version_of(state, service, spec);

@@ -149,5 +149,7 @@ inline constexpr std::uint32_t kGateOutageWatch = 6;
 inline constexpr std::uint32_t kGateRunners = 6;
 /// The reason of a planned start names a script probe that fails (health/planned_stops.h).
 inline constexpr std::uint32_t kGateScriptsInStarts = 6;
+/// `judge_by_work`, and a probe's `queue`. An `http` probe that posts is a canary.
+inline constexpr std::uint32_t kGateAnyServer = 6;
 
 }  // namespace fettle::core

@@ -82,11 +82,12 @@ void fields(Archive& archive, AppliedLimit& limit) {
 struct HangSettings {
   Duration hang_after = kHangAfter;
   bool has_canary = true;
+  bool judges_work = false;  // ServiceSpec::judges_work
 };
 
 template <typename Archive>
 void fields(Archive& archive, HangSettings& settings) {
-  archive(settings.hang_after, settings.has_canary);
+  archive(settings.hang_after, settings.has_canary, settings.judges_work);
 }
 
 }  // namespace fettle::core

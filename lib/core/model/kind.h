@@ -53,6 +53,7 @@ enum class MapOf : std::uint8_t {
   Codes,      // whole numbers, each with one of the option's `words`
   Variables,  // of a program's environment
   Patterns,   // of lines in a log (line_pattern.h)
+  Places,     // in JSON
 };
 
 /// One key of the language: an option of a kind, or what core/model/spec_keys.h describes.

@@ -110,7 +110,7 @@ constexpr std::array kKnownErrors{
     KnownError{"illegal memory access|device-side assert triggered|unspecified launch failure|cuda "
                "error: misaligned address|cuda error: an illegal instruction|launch timed out and "
                "was terminated|cublas_status_execution_failed|memory access fault by gpu",
-               "a fatal GPU error has made the process unusable",
+               kFatalGpuCause,
                "only a restart helps. If it recurs, look for the request that causes it, and for "
                "an Xid in the kernel's log."},
     KnownError{"context size has been exceeded|failed to find free space in the kv cache",

@@ -9,6 +9,7 @@
 namespace fettle::core {
 
 inline constexpr const char* kGpuMemoryCause = "the GPU ran out of memory";
+inline constexpr const char* kFatalGpuCause = "a fatal GPU error has made the process unusable";
 
 /// Of several known errors in one log, the lowest rank explains the others. `own`: the service's
 /// `errors`, which come first. Nothing: the line, in lower case, is no known error.

@@ -79,6 +79,9 @@ struct ProbeSpec {
   std::string pass;  // conditions on what a look reads (look_rules.h); empty: as its kind says
   std::string warn;
   Question question() const { return {fault_class, from}; }
+  /// A canary whose request Fettle makes up. It can compare and time the results, and prove
+  /// streams, which it cannot with an operator's own request.
+  bool asks_model() const { return is_canary(question()) && kind != "http"; }
   friend bool operator==(const ProbeSpec&, const ProbeSpec&) = default;
 };
 
@@ -179,7 +182,8 @@ struct ServiceSpec {
   DiscoverSpec discover;
   bool keep_trying = true;  // after two restarts that did not help
   bool quiet_crashes = false;
-  Texts errors{};  // advice, by the pattern of a line
+  Texts errors{};            // advice, by the pattern of a line
+  bool judges_work = false;  // `judge_by_work`
 };
 /// The longest time that a node of the service may take to start.
 Duration start_period_of(const ServiceSpec& service);
@@ -404,6 +408,7 @@ void fields(Archive& ar, ServiceSpec& v) {
   since(ar, kGateKeepTrying, v.keep_trying);
   since(ar, kGateOneStory, v.quiet_crashes);
   since(ar, kGateCauses, v.errors);
+  since(ar, kGateAnyServer, v.judges_work);
 }
 template <typename Archive>
 void fields(Archive& ar, TriggerSpec& v) {

@@ -99,6 +99,7 @@ AllowList allow_list_for(const Spec& spec) {
       const std::vector<std::string> command = list_option(probe.options, "command");
       if (!command.empty())
         allow_use(allow, {.allow = "exec", .uses = command.front()}, probe.options);
+      allow_use(allow, {.allow = "uploads", .uses = text_option(probe.options, "file")}, {});
     }
   }
   return allow;

@@ -7,6 +7,7 @@
 
 #include "core/model/gpu_use.h"
 #include "core/model/time.h"
+#include "core/model/work_facts.h"
 
 namespace fettle::core {
 
@@ -45,13 +46,13 @@ struct ProcessSample {
   bool port_open = false;      // it has accepted a connection since the start
   bool may_start = false;      // its port has not been open for long, or it is down
 
-  bool canary_waits = false;     // this member's own
-  Time canary_responded;         // when that last got a part of a response
-  bool requests_run = false;     // at the local load balancer
-  bool requests_wait = false;    // and the node responds to none of them
-  Time served_at;                // when a user's response last grew or completed
-  Duration longest_response{0};  // of those that completed
-  bool work_reported = false;    // by the cluster; it lasts until another canary passes
+  bool canary_waits = false;   // this member's own
+  Time canary_responded;       // when that last got a part of a response
+  bool requests_run = false;   // at the local load balancer
+  bool requests_wait = false;  // and the node responds to none of them
+  Time served_at;              // when a user's response last grew or completed
+  bool work_reported = false;  // by the cluster; it lasts until another canary passes
+  WorkFacts work{};
 };
 
 }  // namespace fettle::core

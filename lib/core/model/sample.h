@@ -75,7 +75,8 @@ struct Sample {
   StepFacts step{};
   /// Of a canary with the outcome Nothing: it was not needed, and its last result still holds.
   bool skipped = false;
-  bool cached = false;  // of a canary: its prompt may have been in the engine's cache
+  bool cached = false;   // of a canary: its prompt may have been in the engine's cache
+  bool untimed = false;  // of a canary: it may have waited behind any job, so it shows no speed
   std::vector<ProcessSample> processes{};  // of the probe `process`: those since its last sample
 };
 

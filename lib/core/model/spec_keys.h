@@ -252,6 +252,11 @@ void describe(Visitor& v, ServiceSpec& service) {
          .doc = "send only a notice for a crash that the gateway bridges within 30 s; `version: 2` "
                 "makes true the default"},
         service.quiet_crashes);
+  v.key({.name = "judge_by_work",
+         .doc = "each POST is work, and work that hangs or keeps failing earns a restart; for "
+                "servers that are no chat engines; default: as the profile has it",
+         .gate = kGateAnyServer},
+        service.judges_work);
   v.key(
       {.name = "errors",
        .doc =

@@ -7,6 +7,7 @@
 #include "core/model/ports.h"
 #include "core/model/spec/gateway_watch.h"
 #include "spec/addresses.h"
+#include "spec/engines.h"
 #include "spec/parse.h"
 
 namespace fettle::spec::edit {
@@ -31,7 +32,7 @@ std::optional<bool> has_same_model(const OfferedServer& server, const core::Serv
     return server.model.empty() ? std::nullopt : std::optional(server.model == service.model.id);
   }
   // These engines load the model that a request names, so their service has none to compare.
-  const bool on_demand = server.engine == "ollama" || server.engine == "lmstudio";
+  const bool on_demand = profile_of(server.engine).loads_on_demand;
   return on_demand && server.engine == service.engine ? std::optional(true) : std::nullopt;
 }
 

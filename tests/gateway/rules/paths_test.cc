@@ -54,6 +54,34 @@ TEST(Paths, ThoseOfLmStudioPassAlsoWithTheGenericProfile) {
   }
 }
 
+TEST(Paths, WherePostsAreWorkOnlyThoseOfTheCommonApisAreRepeated) {
+  for (const std::string path : {"/predict", "/jobs", "/v1/audio/speech", "/embeddings"}) {
+    Rig gateway;
+    gateway.config.posts_are_work = true;
+    gateway.config.paths = {"/jobs"};
+    use_engine(gateway, "generic");
+    gateway.ask("{}", path);
+    EXPECT_TRUE(gateway.survey().running.value_or(std::vector<RunningAttempt>{}).at(0).inference);
+    gateway.kill(gateway.calls.back().server);
+    gateway.pass(seconds(1));
+    EXPECT_EQ(calls_of(gateway, path), path == "/predict" || path == "/jobs" ? 1U : 2U) << path;
+  }
+}
+
+TEST(Paths, NeitherAPollNorAnOpenEventStreamIsWaitingWork) {
+  Rig gateway;
+  gateway.config.posts_are_work = gateway.config.transparent = true;
+  use_engine(gateway, "generic");
+  gateway.ask("", "/status", "GET");
+  gateway.ask("{}", "/events");
+  gateway.calls.back().begin_stream();
+  gateway.ask("{}", "/jobs");
+  const auto running = gateway.survey().running.value_or(std::vector<RunningAttempt>{});
+  const auto waits = [](const RunningAttempt& one) { return one.inference && !one.client_paced; };
+  EXPECT_EQ(running.size(), 3U);
+  EXPECT_EQ(std::ranges::count_if(running, waits), 1);
+}
+
 TEST(KeyCheck, AClientWithoutTheKeyGetsTheEnginesRefusal) {
   for (const char* engine : {"vllm", "generic", ""}) {
     for (const char* path : {"/invocations", "/score", "/pooling?x=1", "/tokenize"}) {

@@ -184,8 +184,8 @@ core::Sample Prober::sample_process(const Target& target) {
        .requests_run = users.running > 0,
        .requests_wait = users.unanswered > 0,
        .served_at = users.activity.served_at,
-       .longest_response = users.activity.longest_response,
-       .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove)}};
+       .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove),
+       .work = users.activity.work}};
   sample.readings[core::kContention] = core_wait;
   sample.readings[core::kGpuContended] = signs.gpu_neighbour;
   return sample;

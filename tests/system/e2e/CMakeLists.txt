@@ -34,7 +34,7 @@ set(slow agents alertmanager_restart compaction containers cut_off director_faul
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived log_sources second_month two_boxes up_engines up_month up_unattended)
-list(APPEND slow gateway_real_routing setup_compose)
+list(APPEND slow gateway_real_routing own_servers setup_compose)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
@@ -67,6 +67,7 @@ endfunction()
 quick_part(agents "^a dead agent is committed as lost")
 quick_part(containers "^a standby takes over")
 quick_part(files "^a reload applies the files")
+quick_part(own_servers "^fastapi: it says")
 quick_part(page "^a viewer signs in")
 quick_part(playbook_tests "^a test that fails says")
 quick_part(restart "^an operator's restart")
@@ -106,4 +107,5 @@ if(TEST e2e_tutorial_containers) # two hosts, each with many steps
 endif()
 set_tests_properties(e2e_gateway_engines e2e_up_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-slow-sync)
+set_tests_properties(e2e_own_servers PROPERTIES TIMEOUT 6000) # six servers, one after another
 set_tests_properties(e2e_gateway_real_routing PROPERTIES TIMEOUT 1200) # a restart takes five minutes

@@ -144,7 +144,13 @@ void NodeActivity::add_readings(Sample& sample) const {
   const bool starts = life_.served_at == kNever && life_.health_fails_since != kNever;
   readings[kPreparing] = report.works && report.is == Activity::Preparing && !starts;
   if (sees_engine()) readings["hindered"] = !life_.usage.preparation().empty();
-  if (!last().is_engine && !seen_busy_)
+  if (!queues_.empty() && life_.served_at != kNever) {
+    const Time since = std::max(life_.work.since(), life_.progress_at);
+    const Duration limit = std::chrono::minutes(1) + last().work.longest_response;
+    readings[kQueueStalls] = life_.queue.has_jobs(last().at) && gpu_rests() &&
+                             since <= last().at - limit && rests_for() >= limit;
+  }
+  if (!last().is_engine && !seen_busy_ && !sees_server())
     readings.emplace(kIdleUnknown, "they have not been seen to compute yet, and may be a proxy");
   if (const ActivityReport usual = usual_report(); usual.limit) {
     readings[kSpinLimit] = to_string(usual.limit->length) +
@@ -173,7 +179,9 @@ void NodeActivity::add_hang(Sample& sample) const {
   const ActivityReport& report = life_.report;
   sample.outcome = Outcome::NoProgress;
   sample.host.remedy = Remedy::Restart;
-  if (life_.hangs_at_rest && gpu_rests() && life_.usage.cpu_rests()) {
+  if (life_.hangs_at_rest && life_.queue.has_jobs(last().at) && report.is == Activity::Idle) {
+    sample.detail = "its processes are idle while jobs wait in its queue";
+  } else if (life_.hangs_at_rest && gpu_rests() && life_.usage.cpu_rests()) {
     sample.detail = "its processes use neither CPU nor GPU while requests wait";
   } else if (report.is == Activity::Stopped) {
     sample.detail = "a signal has stopped its process while requests wait";

@@ -24,6 +24,10 @@ void NodeActivity::watch(const Watch& watch) {
   if (units != units_) *this = {};
   units_ = std::move(units);
   settings_ = watch.hangs;
+  queues_.clear();
+  for (const ProbeSpec& probe : watch.probes) {
+    if (probe.options.contains("queue")) queues_[probe.name] = text_option(probe.options, "queue");
+  }
   is_observer_ = std::ranges::count(watch.probes, From::Each, &ProbeSpec::from) > 0;
   if (std::ranges::count(watch.probes, life_.failing_probe, &ProbeSpec::name) == 0)
     life_.health_fails_since = kNever;
@@ -32,7 +36,12 @@ void NodeActivity::watch(const Watch& watch) {
 void NodeActivity::probed(const Question& question, const Sample& sample, Outcome seen) {
   constexpr double kUnavailable = 503;
   const bool health = question == Question{FaultClass::Service, From::Each};
-  const bool serves = settings_.has_canary ? is_canary(question) : health;
+  if (const auto queue = queues_.find(sample.probe); queue != queues_.end()) {
+    if (const auto jobs = reading_in<double>(sample.readings, queue->second.c_str()))
+      life_.queue.take(*jobs, sample.at, last().work.left_at);
+  }
+  canary_has_passed_ |= is_canary(question) && seen == Outcome::Pass;
+  const bool serves = has_canary() ? is_canary(question) : health;
   if (serves && seen == Outcome::Pass && sample.at + sample.latency >= life_.opened_at)
     life_.served_at = std::min(life_.served_at, sample.at);
   if (!health || seen == Outcome::CannotProbe) return;
@@ -52,7 +61,8 @@ ActivityNeeds NodeActivity::read(Sample& sample, const CounterFacts& counters) {
   if (sample.host.life != 0 && sample.host.life != life_.id) begin_life(sample.host.life);
   if (counters.still_since != counters_.still_since) life_.usage.progressed(counters.read_before);
   counters_ = counters;
-  for (const ProcessSample& one : std::exchange(sample.processes, {})) take(one);
+  owns_port_ |= sample.host.start.sight == Sight::Port;
+  for (ProcessSample& one : std::exchange(sample.processes, {})) take(std::move(one));
   if (seen_busy_) sample.host.start.sight = std::max(sample.host.start.sight, Sight::Engine);
   if (sample.outcome != Outcome::Pass || sample.at - last().at > UsageMeter::kGapMax) {
     life_.report = {};
@@ -64,13 +74,21 @@ ActivityNeeds NodeActivity::read(Sample& sample, const CounterFacts& counters) {
   update_report();
   add_readings(sample);
   add_start(sample);
-  if (life_.wait.hung || life_.hangs_at_rest) add_hang(sample);
+  std::optional<Time> gpu_error_since;
+  if (life_.wait.hung || life_.hangs_at_rest) {
+    add_hang(sample);
+  } else if (settings_.judges_work && !has_canary() && last().port_open) {
+    const bool rests = life_.usage.idle_for() >= UsageMeter::kIdleFor;
+    gpu_error_since =
+        errors_.read(sample, {last().work, life_.opened_at, rests, settings_.hang_after});
+  }
   const bool is_due = is_timed() && !life_.wait.hung && time_left() <= Duration{0};
   const bool waits = stands() || life_.health_fails_since != kNever || last().work_reported ||
                      life_.work.since() < last().at;
   return {.canary = life_.work.take_canary_request(),
           .counters = is_due && time_left() > -kSampleLag,
-          .details = waits || life_.hangs_at_rest || life_.work.is_suspect()};
+          .details = waits || life_.hangs_at_rest || life_.work.is_suspect(),
+          .gpu_error_since = gpu_error_since};
 }
 
 void NodeActivity::begin_life(std::uint64_t id) {
@@ -79,14 +97,15 @@ void NodeActivity::begin_life(std::uint64_t id) {
   life_ = {.id = id};
 }
 
-void NodeActivity::take(const ProcessSample& sample) {
+void NodeActivity::take(ProcessSample sample) {
   // Readings between samples that are closer together are too coarse to show busy processes.
   constexpr Duration kGapMin = std::chrono::milliseconds(500);
   if (sample.at - last().at < kGapMin) return;
   const ProcessSample before = last();
   life_.has_rested |= before.port_open && life_.usage.idle_for() >= WaitingWork::kSuspectAfter;
+  if (judges_work()) add_users_work(sample);
   follow_progress(sample);
-  life_.usage.take(sample, life_.hangs_at_rest);
+  take_usage(sample);
   follow_host(sample, before);
   const bool is_engine =
       ((sample.is_engine || seen_busy_) && sample.port_open) || sample.stopped_cpu;
@@ -94,6 +113,29 @@ void NodeActivity::take(const ProcessSample& sample) {
   follow_wait(sample.at - before.at);
   follow_start(before);
   judge_rest();
+}
+
+/// Without counters, nothing but the waiting requests and jobs shows that the node has work.
+void NodeActivity::add_users_work(ProcessSample& sample) {
+  const bool is_queued = life_.queue.has_jobs(sample.at);
+  sample.requests_run = sample.work.waits_since != kNever || is_queued;
+  sample.requests_wait = sample.requests_wait || sample.requests_run;
+  if (sample.loaded_bytes > 0) life_.remote_data_at = sample.at;
+  if (!is_queued) return;
+  sample.served_at = life_.queue.moved_at();
+  sample.canary_responded = {};  // a canary may pass by the queue
+}
+
+/// A server whose health path is blocked polls nothing, so all of its CPU is work then.
+void NodeActivity::take_usage(const ProcessSample& sample) {
+  const auto is_free = [](const ProcessSample& one) {
+    return one.port_open && !one.requests_run && !one.canary_waits;
+  };
+  const bool may_poll =
+      judges_work() && (life_.health_fails_since == kNever || !life_.health_is_silent);
+  const bool shows_floor = may_poll && is_free(last()) && is_free(sample);
+  life_.usage.take(sample, life_.hangs_at_rest, may_poll ? floor_.idle_cores() : 0);
+  if (shows_floor) floor_.take(life_.usage.cores());
 }
 
 void NodeActivity::follow_host(const ProcessSample& sample, const ProcessSample& before) {
@@ -126,7 +168,7 @@ void NodeActivity::follow_progress(const ProcessSample& sample) {
 Time NodeActivity::work_waits_since() const {
   Time since = std::min(life_.work.since(), life_.health_fails_since);
   // No canary could pass at a stopped engine, even if none is sent.
-  if (settings_.has_canary && last().port_open && is_stopped())
+  if (has_canary() && last().port_open && is_stopped())
     since = std::min(since, life_.usage.stopped_since());
   // At a node that rests, a running request may only wait for its client.
   const bool computes = last().requests_run && rests_for() < WaitingWork::kSuspectAfter;
@@ -204,6 +246,16 @@ bool NodeActivity::sees_engine() const {
   return last().is_whole && (last().is_engine || seen_busy_);
 }
 
+/// The same, or the operator takes them for the server, although they may be a proxy.
+bool NodeActivity::sees_server() const {
+  return sees_engine() || (judges_work() && last().is_whole && owns_port_);
+}
+
+/// A server that Fettle does not know may never take the canary's request.
+bool NodeActivity::has_canary() const {
+  return settings_.has_canary && (canary_has_passed_ || !settings_.judges_work);
+}
+
 bool NodeActivity::gpu_rests() const {
   return last().gpu == GpuUse::Idle || last().gpu == GpuUse::NoGpu;
 }
@@ -230,7 +282,7 @@ bool NodeActivity::is_timed() const {
 
 Duration NodeActivity::rests_for() const {
   const Duration idle = life_.usage.idle_for();
-  if (!is_stopped()) return idle;
+  if (!is_stopped()) return std::min(idle, last().at - life_.remote_data_at);
   return std::max(last().at - life_.usage.stopped_since(), gpu_rests() ? idle : Duration{0});
 }
 
@@ -274,15 +326,21 @@ Duration NodeActivity::time_left() const {
 std::optional<AppliedLimit> NodeActivity::rest_limit() const {
   const AppliedLimit idle{HangLimit::Idle, UsageMeter::kIdleFor};
   if (is_stopped()) return idle;
-  if (!sees_engine() || !last().port_open || !life_.usage.preparation().empty())
+  if (!sees_server() || !last().port_open || !life_.usage.preparation().empty())
     return std::nullopt;
   const Duration computing = row_of(HangLimit::Computing).length;
   // Without a canary or counters, nothing shows that it does not wait for a remote service.
-  const bool may_wait = !settings_.has_canary && !counters_.exist;
-  const Duration steps =
-      may_wait ? kStepsOfAHang * last().longest_response : counters_.limit.length;
+  const bool may_wait =
+      (!has_canary() && !counters_.exist) || !sees_engine() || life_.queue.has_jobs(last().at);
+  const Duration usual = kStepsOfAHang * last().work.longest_response;
+  const Duration steps = may_wait ? usual : counters_.limit.length;
   const Duration longer = std::min(std::max(computing, steps), settings_.hang_after);
-  if (gpu_rests()) return may_wait ? AppliedLimit{HangLimit::Idle, longer} : idle;
+  if (gpu_rests()) {
+    // An operator's canary may wait behind such a job.
+    const Duration least = judges_work() ? std::max(idle.length, usual) : idle.length;
+    return AppliedLimit{HangLimit::Idle,
+                        may_wait ? longer : std::min(least, std::max(longer, idle.length))};
+  }
   const bool is_silent = life_.health_fails_since != kNever && life_.health_is_silent;
   if (last().gpu != GpuUse::Unknown || !is_silent) return std::nullopt;
   return AppliedLimit{HangLimit::Computing, longer};
@@ -299,7 +357,7 @@ bool NodeActivity::works() const {
   const Duration idle = life_.usage.idle_for();
   const Time busy_at = last().at - idle - (kSampleLag / 2);
   if (life_.health_fails_since == kNever)
-    return busy_at > life_.wait.since && is_observer_ && !counters_.exist && sees_engine();
+    return busy_at > life_.wait.since && is_observer_ && !counters_.exist && sees_server();
   // A health path may fail before the first sign of a compilation can be read.
   if (last().at - life_.health_fails_since < kWorkWaitsFor && idle < kSampleLag / 2) return true;
   return life_.health_is_silent && (busy_at > life_.health_fails_since || !gpu_rests());

@@ -15,6 +15,8 @@
 //
 // The watched processes may be a wrapper or a proxy, which is idle while the engine works. So they
 // confirm a hang only if they are known as an engine, were seen busy, or one of them is stopped.
+// With `judge_by_work` or a `queue` it is enough that they own the port, but then they get the
+// limit of a node that may wait for a remote service.
 #pragma once
 
 #include <cstdint>
@@ -25,6 +27,9 @@
 #include <vector>
 
 #include "core/detect/activity/hang_clock.h"
+#include "core/detect/activity/idle_floor.h"
+#include "core/detect/activity/job_queue.h"
+#include "core/detect/activity/lasting_errors.h"
 #include "core/detect/activity/usage_meter.h"
 #include "core/detect/activity/waiting_work.h"
 #include "core/model/sample.h"
@@ -47,8 +52,9 @@ struct CounterFacts {
 /// What the probes are to do next for NodeActivity.
 struct ActivityNeeds {
   bool canary = false;
-  bool counters = false;  // a reading now, because the limit is over
-  bool details = false;   // the parts of a ProcessSample that cost more to read
+  bool counters = false;                  // a reading now, because the limit is over
+  bool details = false;                   // the parts of a ProcessSample that cost more to read
+  std::optional<Time> gpu_error_since{};  // a search of the log, for NodeActivity::gpu_failed()
 };
 
 class NodeActivity {
@@ -58,6 +64,8 @@ class NodeActivity {
   void probed(const Question& question, const Sample& sample, Outcome seen);
   /// Takes a sample of the probe `process`, and adds the reading to it. A hang makes it a failure.
   ActivityNeeds read(Sample& sample, const CounterFacts& counters);
+  /// The node's log has a fatal GPU error.
+  void gpu_failed() { errors_.gpu_failed(); }
 
   [[nodiscard]] const ActivityReport& report() const { return life_.report; }
   /// The host sees all of the node's processes, and the engine computes in them.
@@ -81,6 +89,8 @@ class NodeActivity {
     std::uint64_t id = 0;  // HostReport::life
     UsageMeter usage;
     WaitingWork work;
+    JobQueue queue;
+    Time remote_data_at;  // it last received something on a connection that it had opened
     Wait wait;
     ActivityReport report;
     Time reported_at;
@@ -103,7 +113,9 @@ class NodeActivity {
   };
 
   void begin_life(std::uint64_t id);
-  void take(const ProcessSample& sample);
+  void take(ProcessSample sample);
+  void add_users_work(ProcessSample& sample);
+  void take_usage(const ProcessSample& sample);
   void follow_host(const ProcessSample& sample, const ProcessSample& before);
   void follow_progress(const ProcessSample& sample);
   void follow_wait(Duration passed);
@@ -116,6 +128,9 @@ class NodeActivity {
   void add_hang(Sample& sample) const;
 
   [[nodiscard]] const ProcessSample& last() const { return life_.usage.last(); }
+  [[nodiscard]] bool judges_work() const { return settings_.judges_work || !queues_.empty(); }
+  [[nodiscard]] bool sees_server() const;
+  [[nodiscard]] bool has_canary() const;
   [[nodiscard]] bool gpu_rests() const;
   [[nodiscard]] bool is_stopped() const;
   [[nodiscard]] bool stands() const;
@@ -136,11 +151,16 @@ class NodeActivity {
   HangSettings settings_;
   bool is_observer_ = false;  // so it would read the counters, if there were any
   std::vector<std::string> units_;
+  Texts queues_;  // by probe: the reading that its `queue` names
   CounterFacts counters_;
   Life life_;
 
   // These outlast a start, because the same unit starts the same program on the same host.
   bool seen_busy_ = false;
+  bool owns_port_ = false;
+  bool canary_has_passed_ = false;
+  IdleFloor floor_;
+  LastingErrors errors_;
   std::map<ActivitySign, Time> gpu_doubts_;  // when each sign that lengthens a limit was last seen
   int doublings_ = 0;
   bool hung_in_prompt_ = false;  // the work at which it stood last

@@ -28,8 +28,13 @@ std::uint64_t excess_over(std::uint64_t value, std::uint64_t base) {
 
 }  // namespace
 
-void UsageMeter::take(const ProcessSample& sample, bool is_hung) {
+Duration UsageMeter::idle_cpu() const {
+  return kIdleCpu + in_duration(idle_cores_ * seconds_in(kIdleFor));
+}
+
+void UsageMeter::take(const ProcessSample& sample, bool is_hung, double idle_cores) {
   constexpr double kLeftOutMax = 0.9;  // so a neighbour never stops the clock
+  idle_cores_ = idle_cores;
   const Duration passed = sample.at - last_.at;
   // After a longer gap the whole host may have been suspended, and the engine with it.
   const bool follows = !used_.empty() && passed <= kGapMax;
@@ -49,19 +54,22 @@ void UsageMeter::take(const ProcessSample& sample, bool is_hung) {
 
 void UsageMeter::follow_cpu(const ProcessSample& sample, bool follows, bool is_hung) {
   // On a crowded host a busy thread may get little CPU. It is runnable in so many samples in a row.
-  constexpr int kRunnableSamples = 3;
+  // A thread that polls is often runnable too, but not for as long.
+  constexpr double kPollsFrom = 0.05;
+  const int in_a_row = idle_cores_ < kPollsFrom ? 3 : 12;
   cores_ = follows ? seconds_in(sample.cpu - last_.cpu) / seconds_in(sample.at - last_.at) : 0;
-  runnable_ = sample.runnable ? std::min(runnable_ + 1, kRunnableSamples) : 0;
+  runnable_ = sample.runnable ? std::min(runnable_ + 1, in_a_row) : 0;
   const bool reads = sample.waits_for_disk || sample.disk_reads != last_.disk_reads;
-  if (!follows || reads || cores_ >= kBusyCores || runnable_ == kRunnableSamples) {
+  if (!follows || reads || cores_ >= kBusyCores || runnable_ == in_a_row) {
     used_.clear();
     rests_since_ = sample.at;
   }
   used_.push_back({sample.at, sample.cpu - sample.front_cpu, sample.front_cpu});
   while (used_.size() > 1 && sample.at - used_[1].at >= kIdleFor) used_.pop_front();
   const int factor = is_hung ? 3 : 1;
-  const Duration allowed = sample.port_open ? kIdleCpu * factor : kClosedPortCpu;
-  const Duration for_front = sample.port_open ? kFrontCpu * factor : kClosedPortCpu;
+  const Duration allowed = sample.port_open ? idle_cpu() * factor : kClosedPortCpu;
+  const Duration for_front =
+      sample.port_open ? std::max(kFrontCpu * factor, allowed) : kClosedPortCpu;
   while (used_.back().cpu - used_.front().cpu > allowed ||
          used_.back().front_cpu - used_.front().front_cpu > for_front) {
     used_.pop_front();
@@ -72,7 +80,7 @@ void UsageMeter::follow_cpu(const ProcessSample& sample, bool follows, bool is_h
 bool UsageMeter::works_slowly_since(Time since) const {
   const auto first = std::ranges::lower_bound(used_, since, {}, &Used::at);
   if (first == used_.end()) return false;
-  const std::chrono::duration<double> allowed = kIdleCpu;
+  const std::chrono::duration<double> allowed = idle_cpu();
   return used_.back().cpu - first->cpu > allowed / kIdleFor * (last_.at - first->at);
 }
 

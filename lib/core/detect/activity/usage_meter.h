@@ -32,7 +32,8 @@ class UsageMeter {
   static constexpr Duration kGapMax = std::chrono::seconds(10);
 
   /// `is_hung`: the node is probed more often then, which must not make it look busy.
-  void take(const ProcessSample& sample, bool is_hung);
+  /// `idle_cores`: so much more CPU is idle too (IdleFloor).
+  void take(const ProcessSample& sample, bool is_hung, double idle_cores = 0);
   /// The node has made progress at some time after `after`, so the signs until now belong to work
   /// that is done. Only a compiler's first burst after that time still counts.
   void progressed(Time after);
@@ -68,6 +69,7 @@ class UsageMeter {
 
   void follow_cpu(const ProcessSample& sample, bool follows, bool is_hung);
   void follow_preparation(const ProcessSample& sample);
+  [[nodiscard]] Duration idle_cpu() const;
   std::uint64_t own_growth(const ProcessSample& sample);
   void earn(ActivitySign sign, std::uint64_t bytes, Time now);
 
@@ -76,6 +78,7 @@ class UsageMeter {
   Time rests_since_, gpu_used_;
   Time stopped_since_ = kNever;
   double cores_ = 0;
+  double idle_cores_ = 0;
   Duration had_cpu_for_{0};
   int runnable_ = 0;  // samples in a row
 

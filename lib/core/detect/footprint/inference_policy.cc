@@ -104,6 +104,9 @@ InferencePolicy::Decision InferencePolicy::canary(const Canary& canary, const No
   if (is_needed(canary, node)) return {};
   if (asked.evicts && is_within(checked_at_, kIdleAfter, node.now))
     return {Skip, "users' responses stand in for it"};
+  if (canary.takes_turn && node.users.activity.work.waits_since != kNever &&
+      node.now - canaries_[canary.probe].at < kTurnGap)
+    return {Skip, "users' requests come first"};
   if (!is_idle(node.now)) return {};
   const Duration pause = node.now - std::max(canaries_[canary.probe].at, used_at_.value_or(Time{}));
   return is_on_sleep_trial(node) || pause < kIdleGap * node.observers

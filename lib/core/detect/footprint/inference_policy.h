@@ -6,6 +6,7 @@
 //   is suspected, not healthy or a standby   at its pace            as below
 //   has users, and a probe evicts nothing    at its pace            at their pace
 //   has users, and a probe may evict them    skipped at a gateway   only a daily comparison
+//   has users' work, and a probe is a job    one in kTurnGap        none
 //   has had no users for kIdleAfter          one in kIdleGap        once, and then daily
 //   would sleep or unload its model          none without users     only after a canary
 //
@@ -45,6 +46,7 @@ class InferencePolicy {
  public:
   static constexpr Duration kIdleAfter = std::chrono::minutes(10);
   static constexpr Duration kIdleGap = std::chrono::minutes(5);
+  static constexpr Duration kTurnGap = std::chrono::minutes(1);
   static constexpr Duration kComparesEvery = std::chrono::hours(24);
   /// A node that may sleep gets one pause of this length, to find out whether it does.
   static constexpr Duration kSleepTrial = std::chrono::minutes(65);
@@ -59,6 +61,7 @@ class InferencePolicy {
     std::string model;
     bool yields = true;       // see canary_yields()
     bool is_awaited = false;  // the group has called for a comparison or a depth check
+    bool takes_turn = false;  // it is a whole job, which users' requests may have to wait for
   };
   struct Decision {
     enum class Is : std::uint8_t {

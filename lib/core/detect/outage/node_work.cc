@@ -67,6 +67,7 @@ void NodeWork::take_health(const Sample& sample, Outcome seen) {
 void NodeWork::take_readings(const Sample& sample) {
   const Values& readings = sample.readings;
   prepares = reading_in<bool>(readings, kPreparing).value_or(prepares);
+  queue_stalls = reading_in<bool>(readings, kQueueStalls).value_or(queue_stalls);
   if (readings.contains(kBypassed)) bypassed_until = sample.at + BypassWatch::kLastsFor;
   if (const auto activity = reading_in<std::string>(readings, "activity")) {
     // Where a request only waits, the activity is not named.

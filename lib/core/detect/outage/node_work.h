@@ -37,7 +37,8 @@ struct NodeWork {
   Time grew_at;         // any response, however little
   Time bypassed_until;  // users reach it without the load balancer
   // By its host.
-  Time rests_until;  // its processes are idle or stopped, or past their limit
+  Time rests_until;           // its processes are idle or stopped, or past their limit
+  bool queue_stalls = false;  // kQueueStalls; it lasts until a process serves again
   // The engine's counters.
   std::optional<Time> read_at;
   EngineCounters counters;

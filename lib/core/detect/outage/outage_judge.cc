@@ -317,7 +317,20 @@ void OutageJudge::add_queue(Tally& all, Time now) const {
     all.is_hopeless = true;
 }
 
+/// Such nodes accept each job, so their responses show nothing.
+bool OutageJudge::queues_stall() const {
+  int stalled = 0;
+  for (const auto& [name, node] : nodes_) {
+    if (node.gets_traffic) stalled += node.queue_stalls ? 1 : -1;
+  }
+  return stalled > 0;
+}
+
 OutageJudge::Outage OutageJudge::find_outage(const Tally& all, Time now) const {
+  if (queues_stall())
+    return {{"jobs wait in a queue, and nothing works on them"},
+            Outage::By::Queue,
+            RecentCount::kWindow};
   const RequestLedger::Sum minute{.served = all.served, .lost = all.failed + all.still};
   // A canary that passes speaks for the users only if it saw their fault.
   const bool canary_saw = now - canary_failed_at_ < RecentCount::kWindow;
@@ -346,6 +359,8 @@ OutageJudge::Outage OutageJudge::find_outage(const Tally& all, Time now) const {
 }
 
 bool OutageJudge::is_over(const Tally& all, Time now) const {
+  if (queues_stall()) return false;
+  if (outage_.by == Outage::By::Queue) return true;
   if (outage_.by == Outage::By::Starvation && !starvation_.is_over(now)) return false;
   if (outage_.by == Outage::By::Streak && ledger_.lasts(ledger_.streak())) return false;
   const std::int64_t bad = all.failed + all.still;

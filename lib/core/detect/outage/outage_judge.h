@@ -7,6 +7,7 @@
 //   one request waits at a node that rests, or for any node    NodeWork        an outage
 //   most requests get nothing, although the nodes work         Starvation      an outage
 //   three requests in a row are lost, over a minute or more    RequestLedger   an outage
+//   jobs wait in the queues of nodes that rest                 NodeWork        an outage
 //   one model or path fails while others are served            ServiceParts    a warning
 //   a tenth of the requests is lost for 5 minutes              RequestLedger   a warning
 //
@@ -87,7 +88,7 @@ class OutageJudge {
 
  private:
   struct Outage {
-    enum class By : std::uint8_t { Majority, Starvation, Streak };
+    enum class By : std::uint8_t { Majority, Starvation, Streak, Queue };
     UserHarm harm;
     By by = By::Majority;
     Duration age{0};
@@ -114,6 +115,7 @@ class OutageJudge {
   void add_queue(Tally& all, Time now) const;
   [[nodiscard]] Outage find_outage(const Tally& all, Time now) const;
   [[nodiscard]] bool is_over(const Tally& all, Time now) const;
+  [[nodiscard]] bool queues_stall() const;
   void update_warnings(Time now);
   [[nodiscard]] Tally tally(Time now) const;
 

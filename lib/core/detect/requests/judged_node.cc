@@ -91,6 +91,7 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
                    of_peers(&JudgedNode::slowness_), at);
   const bool listed = look.counts_running && (look.requests || seen->running == 0);
   if (listed) {
+    work_.listed(list, at);
     for (const Timing& timing : progress_.listed(list, setting.logged, at)) {
       time(timing, setting);
       if (setting.rescues) responses_.timed(timing);
@@ -191,7 +192,8 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   if (!sample.canary) return newly_fails;
   canaries_.take(sample, counted);
   if (sample.outcome == Outcome::Pass) responses_.canary_passed(sample);
-  if (sample.outcome == Outcome::Pass || counted == Outcome::Crawls) time_canary(sample, setting);
+  if (!sample.untimed && (sample.outcome == Outcome::Pass || counted == Outcome::Crawls))
+    time_canary(sample, setting);
   const bool fails = canaries_.worst(at)->says > CanaryRecord::Says::Passes;
   return fails || breaker_.is_open() || newly_fails;
 }
@@ -365,7 +367,7 @@ UserActivity JudgedNode::activity() const {
   activity.is_suspected =
       breaker_.is_open() || has_new_errors || (found_.silence.overdue && !peers_.empty());
   activity.served_at = progress_.newest().served;
-  activity.longest_response = progress_.longest_response();
+  activity.work = work_.facts();
   activity.silent_for = in_duration(silence_.for_users().seconds);
   // A picture's bytes may explain hours, but a hang is confirmed in time only with canaries.
   const SilenceTest::Pause& pause = silence_.in_work();

@@ -14,6 +14,7 @@
 #include "core/detect/requests/signs.h"
 #include "core/detect/requests/suspicions.h"
 #include "core/detect/requests/users_say.h"
+#include "core/detect/requests/work_record.h"
 #include "core/model/losses.h"
 
 namespace fettle::core {
@@ -58,6 +59,7 @@ class JudgedNode {
   void suspect(Suspicions& all, const std::string& server, Time now) const;
   CircuitBreaker& breaker() { return breaker_; }
   CanaryRecord& canaries() { return canaries_; }
+  WorkRecord& work() { return work_; }
   bool diverting = false;  // this host asks for a diversion
 
  private:
@@ -89,6 +91,7 @@ class JudgedNode {
   SilenceTest silence_;
   SlownessTest slowness_;
   ResponseWatch responses_;
+  WorkRecord work_;
   NodeFindings found_;
   CircuitBreaker breaker_;
   std::optional<Measurement> measurement_;  // when the breaker got its cause or conviction

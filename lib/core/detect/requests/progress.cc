@@ -129,9 +129,16 @@ double Progress::step_time(Time since) const {
   return prompt_time(counters_.memory ? std::min(bytes, PromptTime::kChunkBytes) : bytes);
 }
 
+/// Else a body at a path that is no API for text is an upload, whose size explains no silence.
+bool Progress::is_language_model() const {
+  return prompts_.has_canary() || counters_.heartbeat.has_value();
+}
+
 /// As follow(), where only the bytes of tokens are counted.
 bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at) {
-  request.request_bytes = seen.request_bytes.value_or(0);  // it grows while the client sends
+  // It grows while the client sends.
+  const bool is_prompt = seen.target == 0 || is_language_model();
+  request.request_bytes = is_prompt ? seen.request_bytes.value_or(0) : 0;
   request.due = seen.client_paced ? TokensDue::Never : seen.due;
   request.model = FETTLE_MUTANT(judge_any_model_refutes) ? 0 : seen.model;
   const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
@@ -167,15 +174,13 @@ bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
 void Progress::ended(const EndedRequest& request, Time at) {
   if (!request.speaks) return;
   const Time began = at - request.took;
-  const std::uint64_t bytes = request.request_bytes.value_or(0);
+  const bool is_prompt = request.asks != RequestKind::Unknown || is_language_model();
+  const std::uint64_t bytes = is_prompt ? request.request_bytes.value_or(0) : 0;
   // No list may have shown its first token.
   if (request.due == TokensDue::FromStart)
     prompts_.first_token(bytes, unread_bytes_, began, began + request.first_token);
   if (!request.streamed || !counters_.memory) prompts_.is_free(at);
-  if (request.ending == Ending::Whole) {
-    served(request.streamed, began, request.model, at);
-    longest_response_ = std::max(longest_response_, request.took);
-  }
+  if (request.ending == Ending::Whole) served(request.streamed, began, request.model, at);
   if (request.ending != Ending::Left || FETTLE_MUTANT(judge_abandoned_is_no_work)) return;
   ++unanswered_.abandoned;
   if (request.overtaken && request.streamed && request.bytes > 0) ++unanswered_.moved_streams;

@@ -74,7 +74,6 @@ class Progress {
   [[nodiscard]] const Waits& waits() const { return waits_; }
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] const Newest& newest() const { return newest_; }
-  [[nodiscard]] Duration longest_response() const { return longest_response_; }
   [[nodiscard]] const EngineCounters& counters() const { return counters_; }
   [[nodiscard]] bool counters_stand() const {
     return newest_.read > std::max(newest_.moved, newest_.work);
@@ -109,6 +108,7 @@ class Progress {
   bool follow(Running& request, std::uint64_t bytes, Time at);
   bool follow_tokens(Running& request, const RequestLook& seen, Time at);
   void find_due(Time at);
+  [[nodiscard]] bool is_language_model() const;
   void served(bool streamed, Time began, std::uint64_t model, Time at);
 
   std::string process_;  // of the load balancer
@@ -126,7 +126,6 @@ class Progress {
   Waits waits_;
   Unanswered unanswered_;
   Newest newest_;
-  Duration longest_response_{0};  // of those that completed
   EngineCounters counters_;
   std::uint64_t batch_bytes_ = 0;  // of the prompts that its slots are reading
   PromptTime prompts_;

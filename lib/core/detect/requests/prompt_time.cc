@@ -12,7 +12,8 @@ namespace fettle::core {
 constexpr double kSmallPromptBytes = 1000;
 
 void PromptTime::canary(const Sample& sample) {
-  if (sample.cached) return;
+  has_canary_ = has_canary_ || !sample.untimed;
+  if (sample.cached || sample.untimed) return;
   // A canary without a stream gives only the upper bound.
   const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
   const Duration step = reading_in<Duration>(sample.readings, "tpot").value_or(first);

@@ -24,6 +24,7 @@ class PromptTime {
   void first_token(std::uint64_t bytes, std::uint64_t all_bytes, Time began, Time came);
   /// Until then, the next prompt may have waited in a queue.
   void is_free(Time at) { free_at_ = at; }
+  [[nodiscard]] bool has_canary() const { return has_canary_; }
   /// In seconds. Without a size, it is one chunk.
   [[nodiscard]] double explains(std::optional<std::uint64_t> bytes, bool reports_memory) const;
 
@@ -33,6 +34,7 @@ class PromptTime {
   double slowest_ = 0;  // seconds for a byte of users' prompts; it fades
   std::uint64_t largest_ = 0;
   Time free_at_;
+  bool has_canary_ = false;
 };
 
 }  // namespace fettle::core

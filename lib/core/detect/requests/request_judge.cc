@@ -119,8 +119,10 @@ std::optional<Loss> RequestJudge::ended(const std::string& server, const EndedRe
   // A hung engine's web server still answers GETs, so they count only where nothing else comes.
   setting_.logged = logged;
   setting_.inference = setting_.inference || request.speaks;
-  if (!nodes_.contains(server) || (logged && setting_.inference && !request.speaks)) return {};
+  if (!nodes_.contains(server)) return {};
   JudgedNode& node = nodes_.at(server);
+  node.work().ended(request, at);
+  if (logged && setting_.inference && !request.speaks) return {};
   if (!node.breaker().is_open()) {
     constexpr double kWeight = 0.1;
     overload_ += ((is_overload(request) ? 1 : 0) - overload_) * kWeight;
@@ -133,6 +135,10 @@ std::optional<Loss> RequestJudge::ended(const std::string& server, const EndedRe
       poll_now_ = true;
   }
   return node.ended(request, setting_, calls_, at);
+}
+
+void RequestJudge::lost(const RescuedRequest& request, Time at) {
+  if (nodes_.contains(request.server)) nodes_.at(request.server).work().lost(request, at);
 }
 
 void RequestJudge::probed(const std::string& server, const Sample& sample, Outcome counted) {

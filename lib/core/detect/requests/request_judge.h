@@ -46,6 +46,8 @@ class RequestJudge {
   /// Without `logged`, it is made up from counters. Returns what the user lost, if anything.
   std::optional<Loss> ended(const std::string& server, const EndedRequest& request, bool logged,
                             Time at);
+  /// The gateway has not saved a request.
+  void lost(const RescuedRequest& request, Time at);
   /// Any probe of this host. `counted`: Judgement::counted.
   void probed(const std::string& server, const Sample& sample, Outcome counted);
   /// A canary's first response looks like nonsense, and a longer one is to confirm that.

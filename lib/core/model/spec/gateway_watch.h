@@ -38,6 +38,7 @@ struct GatewayWatch {
   bool planned_start = false;  // of its only node
   /// With `planned_start`. Below kGateOutageWatch it is not sent, and is the profiles' limit.
   Duration usual_start = std::chrono::minutes(15);
+  bool judges_work = false;  // as ServiceSpec has it
 
   /// For how long it is usual now that a request waits for a node; nothing: not at all.
   [[nodiscard]] std::optional<Duration> usual_hold() const {
@@ -55,6 +56,7 @@ void fields(Archive& ar, GatewayWatch& v) {
   ar(v.engine, v.model, v.tls, v.health_path, v.nodes, v.recovering, v.observes);
   since(ar, kGateRestartInPlace, v.planned_start);
   since(ar, kGateOutageWatch, v.usual_start);
+  since(ar, kGateAnyServer, v.judges_work);
 }
 
 }  // namespace fettle::core

@@ -30,8 +30,7 @@ inline bool could_restart_slow_nodes(const ServiceSpec& service) {
          (service.discover.from == NodeSource::Compose ||
           std::ranges::any_of(service.nodes,
                               [](const auto& node) { return !node.unit.empty(); })) &&
-         std::ranges::any_of(service.probes,
-                             [](const auto& probe) { return is_canary(probe.question()); });
+         std::ranges::any_of(service.probes, &ProbeSpec::asks_model);
 }
 
 inline constexpr std::array kVersionedKeys{

@@ -15,7 +15,8 @@ namespace {
 /// The path of the service's own health probe, unless the engine computes a token for that.
 std::string passive_health_path(const ServiceSpec& service) {
   for (const ProbeSpec& probe : service.probes) {
-    if (probe.kind != "http" || probe.affects != Affects::Down) continue;
+    if (probe.kind != "http" || probe.from != From::Each || probe.affects != Affects::Down)
+      continue;
     std::string path = text_option(probe.options, "path");
     const bool infers =
         path.ends_with("/health_generate") || (service.engine == "sglang" && path == "/health");
@@ -49,7 +50,8 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
                      .model = service.model,
                      .tls = service.access.tls,
                      .health_path = passive_health_path(service),
-                     .observes = service.observes};
+                     .observes = service.observes,
+                     .judges_work = service.judges_work};
   for (const NodeSpec& spec : service.nodes) {
     const NodeState& node = state.nodes.at(spec.name);
     const bool out = node.admin != Admin::InService || node.role == NodeRole::Standby;

@@ -1,88 +1,9 @@
 // What a node's host reads from its processes: when they hang, and when they work.
 #include <gtest/gtest.h>
 
-#include <functional>
-
-#include "core/detect/activity/node_activity.h"
-#include "core/detect/engine_reading.h"
-#include "core/detect/host_readings.h"
+#include "tests/core/detect/requests/activity_rig.h"
 
 namespace fettle::core::activity_test {
-
-using std::chrono::milliseconds;
-using std::chrono::minutes;
-using std::chrono::seconds;
-using Each = std::function<void(ProcessSample&, int second)>;
-
-constexpr std::uint64_t kMiB = 1U << 20U;
-constexpr Duration kBusy = milliseconds(900);
-
-/// An engine that has served, and is sampled once a second.
-struct Engine {
-  explicit Engine(Duration cpu_at_first = kBusy) {
-    now.requests_run = true;
-    run(3, cpu_at_first);
-    now.requests_run = false;
-  }
-
-  /// After how many seconds is_hung() first changed; 0: it did not.
-  int run(int length, Duration cpu = milliseconds(1), const Each& each = nullptr) {
-    const bool before = is_hung();
-    int changed = 0;
-    for (int second = 1; second <= length; ++second) {
-      now.at = now.at + seconds(1);
-      now.cpu += cpu;
-      if (each) each(now, second);
-      counters.read_before = std::exchange(counters.read_at, now.at);
-      sample = {.outcome = Outcome::Pass, .at = now.at, .host = {.life = life}, .processes = {now}};
-      needs = rule.read(sample, counters);
-      if (needs.canary) ++canaries;
-      if (changed == 0 && is_hung() != before) changed = second;
-    }
-    return changed;
-  }
-  /// Its counters stop in a response, on this GPU.
-  Engine& stands(GpuUse gpu = GpuUse::NoGpu) {
-    now.gpu = gpu;
-    counters = {.exist = true,
-                .are_fresh = true,
-                .read_at = now.at,
-                .still_since = now.at,
-                .has_work = true,
-                .limit = {HangLimit::Steps, seconds(40)},
-                .knows_steps = true};
-    return *this;
-  }
-  void restart() {
-    ++life;
-    counters = {};
-    run(1);
-  }
-  void health(Outcome outcome) {
-    rule.probed({FaultClass::Service, From::Each},
-                {.probe = "live", .at = now.at, .readings = {{"status", 503.0}}}, outcome);
-  }
-  /// For how many more seconds the report says that it works, up to 20 minutes.
-  int works_for(Duration cpu, const Each& each = nullptr) {
-    int second = 0;
-    for (run(1, cpu, each); second < 1200 && rule.report().works; run(1, cpu, each)) ++second;
-    return second;
-  }
-  [[nodiscard]] bool is_hung() const { return sample.outcome == Outcome::NoProgress; }
-  template <typename Type>
-  [[nodiscard]] Type reading(const char* name) const {
-    return std::get<Type>(sample.readings.at(name));
-  }
-
-  NodeActivity rule;
-  ProcessSample now{
-      .at = Time{} + seconds(1000), .has_details = true, .gpu = GpuUse::NoGpu, .port_open = true};
-  CounterFacts counters;
-  Sample sample;
-  ActivityNeeds needs;
-  std::uint64_t life = 1;
-  int canaries = 0;
-};
 
 void grows(ProcessSample& one, int /*second*/) { one.anonymous_bytes += kMiB; }
 
@@ -233,7 +154,7 @@ TEST(IdleNode, WithoutACanaryOrCountersItMayWaitForARemoteService) {
     Engine engine;
     engine.rule.watch({.hangs = {.has_canary = false}});
     engine.now.requests_wait = true;
-    engine.now.longest_response = seconds(longest);
+    engine.now.work.longest_response = seconds(longest);
     EXPECT_EQ(engine.run(600), limit);
   }
 }

@@ -1,0 +1,208 @@
+// A server without a canary or counters, which is judged by its users' work.
+#include <gtest/gtest.h>
+
+#include "core/detect/outage/outage_judge.h"
+#include "core/detect/requests/progress.h"
+#include "core/detect/requests/work_record.h"
+#include "tests/core/detect/requests/activity_rig.h"
+
+namespace fettle::core::any_server_test {
+
+using activity_test::Each, activity_test::Engine;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr Duration kIdle = milliseconds(3);
+
+/// It owns its port, has never been seen to compute, and has served one request at /predict.
+struct Server : Engine {
+  explicit Server(Duration idle_cpu = kIdle, bool has_canary = false) : Engine(idle_cpu) {
+    sight = Sight::Port;
+    const ProbeSpec jobs{.name = "jobs", .options = {{"queue", std::string("n")}}};
+    rule.watch({.probes = {jobs}, .hangs = {.has_canary = has_canary, .judges_work = true}});
+    health(Outcome::Pass);
+    serves();
+    run(30, idle_cpu);
+  }
+
+  void serves(const char* target = "POST /predict", Duration took = milliseconds(100)) {
+    record.ended(
+        {.ending = Ending::Whole, .speaks = true, .took = took, .origin = {.target = target}},
+        now.at);
+    now.work = record.facts();
+    now.served_at = now.at;
+  }
+  void waits(const char* target = "POST /predict") {
+    const RequestLook request{.speaks = true, .target = stable_hash(target)};
+    record.listed(std::array{&request}, now.at);
+    now.work = record.facts();
+  }
+  /// One request a second, with these bodies.
+  Outcome fails(std::initializer_list<std::uint64_t> bodies, Duration cpu = kIdle,
+                RescuedRequest request = {.status = 500}) {
+    if (request.origin.target.empty()) request.origin.target = "POST /predict";
+    for (const std::uint64_t body : bodies) {
+      request.identity = body;
+      record.lost(request, now.at + milliseconds(500));
+      now.work = record.facts();
+      run(1, cpu);
+    }
+    return sample.outcome;
+  }
+  void has_jobs(double jobs) {
+    rule.probed({FaultClass::Service, From::Each},
+                {.probe = "jobs", .at = now.at, .readings = {{"n", jobs}}}, Outcome::Pass);
+  }
+
+  WorkRecord record;
+};
+
+TEST(FailingWork, FiveDifferentRequestsEarnARestart) {
+  Server server;
+  EXPECT_EQ(server.fails({1, 2, 3, 4}), Outcome::Pass);
+  EXPECT_EQ(server.fails({5}), Outcome::BadStatus);
+  EXPECT_EQ(server.sample.host.remedy, Remedy::Restart);
+  EXPECT_EQ(server.sample.detail,
+            "five different requests in a row have failed (status 500 at `POST /predict`)");
+}
+
+TEST(FailingWork, BadInputEarnsNone) {
+  Server server;
+  for (int round = 0; round < 20; ++round) EXPECT_EQ(server.fails({1, 1, 2}), Outcome::Pass);
+  server.fails({3, 4});
+  server.serves("POST /other");
+  EXPECT_EQ(server.fails({5, 6, 7, 8}), Outcome::Pass) << "other work has succeeded";
+  EXPECT_EQ(
+      server.fails({9, 10, 11, 12, 13}, kIdle, {.origin = {.target = "POST /new"}, .status = 500}),
+      Outcome::Pass)
+      << "that path has never served";
+  EXPECT_EQ(server.fails({9, 10}, kIdle, {.status = 503}), Outcome::Pass) << "it is full";
+  EXPECT_EQ(server.fails({9, 10}, kIdle, {.took = seconds(30), .status = 504}), Outcome::Pass)
+      << "they timed out behind the good response";
+}
+
+TEST(FailingWork, ItWaitsForAJobAndThenForOneMoreFailure) {
+  Server server;
+  server.run(5, milliseconds(300));
+  server.serves("POST /jobs");
+  EXPECT_EQ(server.fails({1, 2, 3, 4, 5, 6}, milliseconds(300)), Outcome::Pass);
+  server.run(60, kIdle);
+  EXPECT_EQ(server.sample.outcome, Outcome::Pass) << "they may have failed because of the job";
+  EXPECT_EQ(server.fails({7}), Outcome::BadStatus);
+}
+
+TEST(FailingWork, AfterAFatalGpuErrorOneFurtherFailureIsEnough) {
+  Server server;
+  server.fails({1}, milliseconds(900));
+  EXPECT_FALSE(server.needs.gpu_error_since);
+  server.fails({1}, milliseconds(900));
+  EXPECT_TRUE(server.needs.gpu_error_since);
+  server.rule.gpu_failed();
+  server.run(1);
+  EXPECT_EQ(server.sample.outcome, Outcome::BadStatus);
+}
+
+TEST(FailingWork, ARestartThatDidNotHelpIsToldAndNotRepeatedForADay) {
+  Server server;
+  const auto after_restart = [&] {
+    server.restart();
+    EXPECT_EQ(server.sample.outcome, Outcome::Pass);
+    server.run(30, kIdle);
+    return server.fails({1, 2, 3, 4, 5});
+  };
+  EXPECT_EQ(after_restart(), Outcome::BadStatus);
+  EXPECT_EQ(after_restart(), Outcome::Warned);
+  server.run(23 * 3600, kIdle);
+  EXPECT_EQ(server.sample.outcome, Outcome::Warned);
+  server.run(3600, kIdle);
+  EXPECT_EQ(server.sample.outcome, Outcome::BadStatus);
+  server.restart();
+  server.serves();
+  EXPECT_EQ(after_restart(), Outcome::BadStatus) << "that one has helped";
+}
+
+TEST(FailingWork, ACanaryDecidesOnlyOnceItHasPassed) {
+  Server server(kIdle, true);
+  EXPECT_EQ(server.fails({1, 2, 3, 4, 5}), Outcome::BadStatus);
+  server.rule.probed(kCanary, {.at = server.now.at}, Outcome::Pass);
+  EXPECT_EQ(server.fails({6}), Outcome::Pass);
+}
+
+TEST(WaitingRequests, HangAfterTwoMinutesOrFiveTimesTheirPathsLongestResponse) {
+  for (const auto& [target, limit] : {std::pair("POST /predict", 121), {"POST /slow", 301}}) {
+    Server server;
+    server.serves("POST /slow", seconds(60));
+    server.waits(target);
+    EXPECT_EQ(server.run(600, kIdle), limit);
+  }
+}
+
+TEST(WaitingRequests, ProveNothingAtAWrapperOrWhileARemoteServiceSendsData) {
+  Server proxy;
+  proxy.waits();
+  const Each hears = [](ProcessSample& one, int second) {
+    one.loaded_bytes = second % 30 == 0 ? 100 : 0;
+  };
+  EXPECT_EQ(proxy.run(600, kIdle, hears), 0);
+
+  Engine wrapper(kIdle);
+  wrapper.rule.watch({.hangs = {.has_canary = false, .judges_work = true}});
+  wrapper.now.work.waits_since = wrapper.now.at;
+  EXPECT_EQ(wrapper.run(600, kIdle), 0);
+}
+
+// A real Gradio uses 95 ms a second without work, and up to 140 ms while 30 jobs wait.
+TEST(WaitingRequests, AServerThatPollsIsIdleAtItsUsualCpu) {
+  for (const auto& [cpu_ms, hangs] : {std::pair(140, true), {400, false}}) {
+    Server server(milliseconds(95));
+    server.waits();
+    server.run(300, milliseconds(cpu_ms));
+    EXPECT_EQ(server.is_hung(), hangs);
+  }
+  Server blocked(milliseconds(95));
+  blocked.health(Outcome::Timeout);
+  EXPECT_EQ(blocked.run(300, milliseconds(140)), 0) << "its event loop polls nothing now";
+}
+
+TEST(JobsInAQueue, HangAtIdleProcessesAlthoughTheServerAcceptsMore) {
+  Server server;
+  OutageJudge outages;
+  outages.keep({""});
+  int told_after = 0;
+  const Each accepts = [&](ProcessSample& /*one*/, int second) {
+    server.has_jobs(second);
+    server.serves();
+    server.sample.from = From::Host;
+    outages.probed(server.sample, server.sample.outcome);
+    if (told_after == 0 && !outages.judge(server.now.at).empty()) told_after = second;
+  };
+  EXPECT_EQ(server.run(300, kIdle, accepts), 121);
+  EXPECT_EQ(told_after, 63);
+}
+
+TEST(JobsInAQueue, MoveIfTheyBecomeFewerUnlessTheirClientsHaveLeft) {
+  for (const bool leave : {false, true}) {
+    Server server;
+    server.run(300, kIdle, [&](ProcessSample& one, int second) {
+      if (leave && second % 20 == 19) one.work.left_at = one.at;
+      server.has_jobs(second % 20 == 0 ? 2 : 3);
+    });
+    EXPECT_EQ(server.is_hung(), leave);
+  }
+}
+
+TEST(Uploads, AreNoPromptUnlessTheNodeIsALanguageModel) {
+  const auto unread = [](std::uint64_t target, bool has_canary) {
+    Progress progress;
+    const Time now = Time{} + seconds(100);
+    if (has_canary) progress.probed({.outcome = Outcome::Pass, .at = now, .canary = true});
+    const RequestLook request{.id = 1, .speaks = true, .request_bytes = 500'000, .target = target};
+    progress.listed(std::array{&request}, true, now);
+    return progress.unread_bytes(now);
+  };
+  EXPECT_EQ(unread(7, false), 0U);
+  EXPECT_EQ(unread(7, true), 500'000U);
+  EXPECT_EQ(unread(0, false), 500'000U) << "an API for text";
+}
+
+}  // namespace fettle::core::any_server_test
