@@ -38,6 +38,7 @@ struct ClientSide {
   std::set<std::pair<Time, ClientConnection*>> idle;
 };
 
+// NOLINTNEXTLINE(misc-multiple-inheritance): only enable_shared_from_this has state
 class ClientConnection final : public ClientPort,
                                private HttpReader::Events,
                                public std::enable_shared_from_this<ClientConnection> {

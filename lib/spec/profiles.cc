@@ -30,7 +30,7 @@ core::OptionSpec port(const char* name, bool list, const char* doc) {
           .doc = doc};
 }
 
-std::vector<std::uint16_t> ports_in(const core::Options& options, const char* key) {
+std::vector<std::uint16_t> ports_in(const core::Options& options, const std::string& key) {
   std::vector<std::uint16_t> ports;
   for (const std::string& text : core::list_option(options, key))
     ports.push_back(core::parse_address("host:" + text).value_or(core::Address{}).port);
@@ -40,7 +40,7 @@ std::vector<std::uint16_t> ports_in(const core::Options& options, const char* ke
 void take_plain_keys(Reader& reader, Engine& engine) {
   const core::Options options = reader.options({.options = profile_keys()});
   const auto take = [&](const std::string& key, auto& into, auto read) {
-    if (options.contains(key)) into = read(options, key.c_str());
+    if (options.contains(key)) into = read(options, key);
   };
   take("title", engine.title, core::text_option);
   take("aliases", engine.aliases, core::list_option);

@@ -1,7 +1,7 @@
 // Happy path: the node's InferencePolicy allows a canary → read its file → send it → a status of
-// 200 to 299, with a result as the options demand → Pass. Failures: as those of any `http` probe.
-// 429, 503 and 529 say that the node is full. Other 4xx, a redirect and a file that cannot be read,
-// are about our request.
+// 200 to 299, with a result as the options demand → Pass. Failures: as those of any `http` probe,
+// but a wrong result is Nonsense. 429, 503 and 529 say that the node is full. Other 4xx, a redirect
+// and a file that cannot be read, are about our request.
 #include "probes/canary/own_canary.h"
 
 #include <utility>
@@ -89,6 +89,9 @@ class OwnCanary final : public Probe {
       look.detail = "status " + std::to_string(answer.status);
     } else {
       node_.record().canary_responded = io::Loop::now();
+      // Users get such results with a good status too, so their responses do not speak for the
+      // node.
+      if (look.outcome == core::Outcome::BadBody) look.outcome = core::Outcome::Nonsense;
     }
     const std::string quoted = printable(beginning(answer.body, kQuotedBytesMax));
     if (look.outcome != core::Outcome::Pass && !quoted.empty()) look.detail += ": " + quoted;

@@ -64,7 +64,7 @@ TEST(UpAddresses, AWildcardIsNeverPrintedAsAUrl) {
   Settings settings = kSettings;
   settings.listen = {"0.0.0.0", 8080};
   settings.web_ui = {"::", 7710};
-  const Words lines = about_addresses(settings);
+  const Words lines = about_addresses(settings, {});
   EXPECT_TRUE(lines.at(0).contains("http://127.0.0.1:8080/v1, or at any other address"));
   EXPECT_TRUE(lines.at(1).contains("https://[::1]:7710/, or at any other address"));
 }

@@ -41,7 +41,7 @@ TEST_F(OwnCanaries, ItsResultIsChecked) {
   EXPECT_EQ(gets(http(R"({"text":"Hello."})"), text).outcome, Outcome::Pass);
   EXPECT_EQ(gets(http("failed"), text).detail, "its body lacks `hello`: failed");
   EXPECT_EQ(gets(http("[0.5]"), numbers).outcome, Outcome::Pass);
-  EXPECT_EQ(gets(http("[NaN]"), numbers).outcome, Outcome::BadBody);
+  EXPECT_EQ(gets(http("[NaN]"), numbers).outcome, Outcome::Nonsense);
 }
 
 TEST_F(OwnCanaries, AFileIsUploadedOnlyIfTheHostAllowsIt) {

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "core/act/confidences.h"
+#include "core/health/history.h"
 #include "core/health/outage_reports.h"
 #include "core/model/known_errors.h"
 #include "core/paging/cause_text.h"

@@ -64,9 +64,9 @@ std::vector<Starter> starters() {
 
 struct Hindrance {
   std::function<void(StopStory&)> raise;
-  std::string stop;                          // who stops the node all the same
-  std::optional<std::string> stop_during{};  // instead, if it is raised during the run
-  std::string stop_unsteered{};              // in addition, without `traffic`
+  std::string stop;                        // who stops the node all the same
+  std::optional<std::string> stop_during;  // instead, if it is raised during the run
+  std::string stop_unsteered;              // in addition, without `traffic`
   bool needs_traffic = false;
   Names nodes = {"a", "b"};
 };

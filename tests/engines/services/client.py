@@ -1,5 +1,5 @@
-"""client.py gradio|litserve URL: sends each line of its input by that server's own client, without waiting for
-earlier ones. It prints `ok TEXT` or `failed TEXT` for each."""
+"""client.py gradio|litserve URL: sends each line of its input by that server's own client,
+without waiting for earlier ones. It prints `ok TEXT` or `failed TEXT` for each."""
 import sys
 import threading
 

@@ -1,4 +1,5 @@
-"""whisper_model.py FOLDER FILE: writes a Whisper model of Hugging Face in whisper.cpp's format, with float16 weights."""
+"""whisper_model.py FOLDER FILE: writes a Whisper model of Hugging Face in whisper.cpp's format,
+with float16 weights."""
 import json
 import os
 import re
@@ -10,20 +11,24 @@ from safetensors.numpy import load_file
 
 RENAMES = [
     (r"^model\.", ""), (r"\.layers\.", ".blocks."), (r"self_attn_layer_norm", "attn_ln"),
-    (r"encoder_attn_layer_norm", "cross_attn_ln"), (r"final_layer_norm", "mlp_ln"), (r"self_attn", "attn"),
+    (r"encoder_attn_layer_norm", "cross_attn_ln"), (r"final_layer_norm", "mlp_ln"),
+    (r"self_attn", "attn"),
     (r"encoder_attn", "cross_attn"), (r"q_proj", "query"), (r"k_proj", "key"), (r"v_proj", "value"),
-    (r"out_proj", "out"), (r"fc1", "mlp.0"), (r"fc2", "mlp.2"), (r"^encoder\.layer_norm", "encoder.ln_post"),
+    (r"out_proj", "out"), (r"fc1", "mlp.0"), (r"fc2", "mlp.2"),
+    (r"^encoder\.layer_norm", "encoder.ln_post"),
     (r"^decoder\.layer_norm", "decoder.ln"), (r"embed_positions\.weight", "positional_embedding"),
     (r"embed_tokens", "token_embedding")]
-SIZES = ["vocab_size", "max_source_positions", "d_model", "encoder_attention_heads", "encoder_layers",
-         "max_target_positions", "d_model", "decoder_attention_heads", "decoder_layers", "num_mel_bins"]
+SIZES = ["vocab_size", "max_source_positions", "d_model", "encoder_attention_heads",
+         "encoder_layers", "max_target_positions", "d_model", "decoder_attention_heads",
+         "decoder_layers", "num_mel_bins"]
 
 
 def bytes_by_character():
     """GPT-2's vocabulary writes each unprintable byte as a character from U+0100 on."""
     printable = [*range(33, 127), *range(161, 173), *range(174, 256)]
     others = [byte for byte in range(256) if byte not in printable]
-    return {**{chr(byte): byte for byte in printable}, **{chr(256 + i): byte for i, byte in enumerate(others)}}
+    return {**{chr(byte): byte for byte in printable},
+            **{chr(256 + i): byte for i, byte in enumerate(others)}}
 
 
 def main(folder, target):
@@ -51,7 +56,8 @@ def main(folder, target):
             if re.search(r"conv\d\.bias", name):
                 tensor = tensor.reshape(-1, 1)
             numbers(tensor.ndim, len(name), int(is_half), *reversed(tensor.shape))
-            out.write(name.encode() + tensor.astype(np.float16 if is_half else np.float32).tobytes())
+            out.write(name.encode())
+            out.write(tensor.astype(np.float16 if is_half else np.float32).tobytes())
     os.replace(target + ".part", target)
 
 

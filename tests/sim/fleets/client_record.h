@@ -27,7 +27,7 @@ class ClientRecord {
   /// The time since a client last got anything.
   struct Spell {
     Instant since{0};
-    std::set<std::uint32_t> failed{};
+    std::set<std::uint32_t> failed;
     Instant first_failure{0};
     Instant due = Instant::max();  // of its alert
     bool is_told = false;

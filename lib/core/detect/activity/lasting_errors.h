@@ -40,7 +40,7 @@ class LastingErrors {
     Time began = kNever;
     Time rested_at = kNever;
     bool gpu_failed = false;
-    std::string finding{};  // empty: they do not show a fault yet
+    std::string finding;  // empty: they do not show a fault yet
   };
 
   [[nodiscard]] std::string find(std::span<const FailedRequest> failed, const Node& node) const;

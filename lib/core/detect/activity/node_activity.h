@@ -52,9 +52,9 @@ struct CounterFacts {
 /// What the probes are to do next for NodeActivity.
 struct ActivityNeeds {
   bool canary = false;
-  bool counters = false;                  // a reading now, because the limit is over
-  bool details = false;                   // the parts of a ProcessSample that cost more to read
-  std::optional<Time> gpu_error_since{};  // a search of the log, for NodeActivity::gpu_failed()
+  bool counters = false;                // a reading now, because the limit is over
+  bool details = false;                 // the parts of a ProcessSample that cost more to read
+  std::optional<Time> gpu_error_since;  // a search of the log, for NodeActivity::gpu_failed()
 };
 
 class NodeActivity {

@@ -92,7 +92,7 @@ class OutageJudge {
     UserHarm harm;
     By by = By::Majority;
     Duration age{0};
-    std::string advice{};
+    std::string advice;
   };
   struct Tally {
     std::int64_t served = 0;

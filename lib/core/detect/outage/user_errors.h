@@ -10,7 +10,7 @@ namespace fettle::core {
 
 struct UserError {
   std::uint16_t status = 0;  // 0: there was none
-  std::string message{};     // it may repeat a user's text
+  std::string message;       // it may repeat a user's text
   bool is_shared = false;    // different requests got this message
 };
 

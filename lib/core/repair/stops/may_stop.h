@@ -23,8 +23,8 @@ struct StopRequest {
   const PlaybookSpec* playbook = nullptr;  // null: a plain restart, or a drill
   Moment moment = Moment::Admission;
   const Run* run = nullptr;  // null at admission
-  std::string only{};        // asks for this node of the unit alone; empty: for all of them
-  TakeCensus census{};
+  std::string only;          // asks for this node of the unit alone; empty: for all of them
+  TakeCensus census;
 };
 
 struct Objection {

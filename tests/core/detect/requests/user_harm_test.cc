@@ -4,6 +4,7 @@
 
 namespace fettle::core::outage_judge_test {
 
+// NOLINTNEXTLINE(misc-multiple-inheritance): GoogleTest needs the first, and other tests use a Site
 class AtTheGateway : public testing::Test, public Site {
  public:
   AtTheGateway() {

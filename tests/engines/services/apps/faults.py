@@ -1,7 +1,7 @@
 """What the test servers do around their model. Files in the working folder steer and record it.
 
-`fault` holds `hang` or `error`, and a start removes it. Of the texts, `bad` always fails, and `long N` computes
-for N seconds. Each text that begins to run is appended to `jobs`.
+`fault` holds `hang` or `error`, and a start removes it. Of the texts, `bad` always fails, and
+`long N` computes for N seconds. Each text that begins to run is appended to `jobs`.
 """
 import hashlib
 import os
@@ -24,7 +24,8 @@ def run(text):
     if fault or text == "bad":
         raise RuntimeError(fault or "bad input")
     end = time.monotonic() + (float(text.split()[1]) if text.startswith("long ") else 0)
-    share = float(os.environ.get("SHARE", 0.1))  # of a core, so that several such tests can run at once
+    # A share of one core, so that several such tests can run at once.
+    share = float(os.environ.get("SHARE", 0.1))
     while time.monotonic() < end:
         until = time.thread_time() + 0.1 * share
         while time.thread_time() < until:
@@ -43,10 +44,13 @@ def embedder():
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = options.inter_op_num_threads = 1
     session = onnxruntime.InferenceSession(str(folder / "onnx/model.onnx"), options)
-    vocabulary = json.loads((folder / "tokenizer.json").read_text(encoding="utf-8"))["model"]["vocab"]
+    tokenizer = json.loads((folder / "tokenizer.json").read_text(encoding="utf-8"))
+    vocabulary = tokenizer["model"]["vocab"]
 
     def embed(text):
-        ids = np.array([[vocabulary.get(word, vocabulary["[UNK]"]) for word in ["[CLS]", *text.split(), "[SEP]"]]])
-        inputs = {"input_ids": ids, "attention_mask": np.ones_like(ids), "token_type_ids": np.zeros_like(ids)}
+        words = ["[CLS]", *text.split(), "[SEP]"]
+        ids = np.array([[vocabulary.get(word, vocabulary["[UNK]"]) for word in words]])
+        inputs = {"input_ids": ids, "attention_mask": np.ones_like(ids),
+                  "token_type_ids": np.zeros_like(ids)}
         return session.run(None, inputs)[0].mean(1)[0].tolist()
     return embed

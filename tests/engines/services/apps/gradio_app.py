@@ -13,4 +13,5 @@ def predict(text):
     return str(embed(text)[:3])
 
 
-gradio.Interface(predict, "text", "text", api_name="predict", flagging_mode="never").launch(server_port=int(sys.argv[1]))
+app = gradio.Interface(predict, "text", "text", api_name="predict", flagging_mode="never")
+app.launch(server_port=int(sys.argv[1]))

@@ -1,8 +1,9 @@
 """Infinity's own command, with faults in the thread that runs the model."""
 import faults
 from infinity_emb.cli import cli
-from infinity_emb.transformer.embedder.sentence_transformer import SentenceTransformerPatched as Model
+from infinity_emb.transformer.embedder.sentence_transformer import SentenceTransformerPatched
 
+Model = SentenceTransformerPatched
 encode_pre, encode_core = Model.encode_pre, Model.encode_core
 
 
