@@ -124,6 +124,7 @@ void Checks::run_started(Index index, const core::Event& event, const core::Engi
   if (node == engine.state().nodes.end()) return;  // it left in the same entry
   const core::Verdict verdict = node->second.verdict;
   if (verdict == core::Verdict::Healthy) return;
+  // The rule `only_healthy`: an only node returns also if it is degraded, since no other can serve.
   const bool only_node = find_service(engine.state().spec, node->second.service)->nodes.size() == 1;
   if (only_node && verdict == core::Verdict::Degraded) return;
   broken("run " + std::to_string(run.id.value) + " restores " + run.node + " at index " +

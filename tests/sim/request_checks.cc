@@ -178,6 +178,7 @@ void RequestChecks::applied(const core::Engine& engine, const core::Applied& app
     if (perform != nullptr && perform->task.action == "unit.restart") {
       const RunId run = perform->task.key.run;
       const std::string& node = state.runs.at(run).node;
+      // A restart is judged by the reports that the engine had read when it decided.
       const bool was_allowed = has_results_and_reports(entry) && past_.at(node).may_restart;
       if (!retried_.contains(run) && !was_allowed && !may_restart(state, node)) {
         broken(node + " is restarted without proof of a hang, while a request " +
@@ -361,7 +362,9 @@ bool RequestChecks::may_restart(const core::State& state, const std::string& nam
   if (refuses(node) || has_proof_of_hang(state, name)) return true;
   const bool in_traffic = node.admin == core::Admin::InService;
   if (!said.running && (in_traffic ? said.counted : said.idle)) return true;
-  // A run may outlast its verdict. Beside `idle`, Running only means that a probe is still awaited.
+  // The rule `last_answers`: only health calls a repair off, so a drained node that has become
+  // degraded or unknown is still restarted. That cuts no request: beside `idle`, Running only means
+  // that a probe is still awaited.
   if (!down && !in_traffic && said.idle) return true;
   const bool may_be_writing = in_traffic && node.cause == core::Outcome::Timeout;
   const core::Time drained = past_.at(name).down_since + only_service(state).traffic.drain_timeout;
@@ -369,6 +372,7 @@ bool RequestChecks::may_restart(const core::State& state, const std::string& nam
 }
 
 void RequestChecks::check_repair(const core::State& state, const core::Run& run) {
+  // Fettle begins no repair for 503 alone. `fettle retry` is an operator's order, and may.
   if (run.origin != core::Origin::Repair || retried_.contains(run.id)) return;
   const Reports& said = reports_.at(run.node);
   if (is_down_for_users(state.nodes.at(run.node)) && said.convicted && !said.errors) {

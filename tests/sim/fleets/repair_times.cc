@@ -14,8 +14,8 @@ constexpr Instant kReactsWithin = seconds(20);
 }  // namespace
 
 void RepairTimes::check() {
-  // After several nodes have failed, Fettle waits for a minute without a new failure, and then
-  // repairs one at a time.
+  // The rules `panic` and `one_at_a_time`: after several nodes have failed, Fettle waits for a
+  // minute without a new failure, and then repairs one at a time.
   const bool take_turns = several_failed();
   const Instant panic = take_turns ? minutes(1) : Instant{0};
   const Instant now = play_.clock.now();

@@ -39,7 +39,8 @@ const cases = {
     steps: [[3, 'kill', 'a'], [4, 'start', 'a'], [13, 'kill', 'a'], [14, 'start', 'a'], [19.5, 'kill', 'b'], [28, 'start', 'b']],
   },
   polite_stop: { title: 'a node closes its port and finishes its responses', seconds: 18, steps: [[3, 'stop', 'a'], [12, 'start', 'a']] },
-  // No second node may be diverted, so every setup waits for its checks, and their phase decides a single run.
+  // By the rule `divert_limit` no second node of three is diverted, so every setup waits for its checks, and their
+  // phase decides a single run. The margin is for that chance alone: `--runs 16` allows one request a run.
   second_hang: {
     title: 'a node freezes while another is out', seconds: 38, noise: 4,
     steps: [[3, 'kill', 'a'], [12, 'freeze', 'b'], [32, 'thaw', 'b']],

@@ -85,7 +85,9 @@ const cases = {
   },
   slow: {
     title: 'a node that takes 20 times as long leaves', expected: 'out', seconds: 120, fault: ({ node }) => (node.speed /= 20),
-    warmUpMs: 60000, // the first canaries are slow while all sites start, and each observer needs a later one as its baseline
+    // Slowness is judged against the node's own baseline, so it must have been seen at its usual speed (the limits in
+    // docs/explain/detection.md). Here the first canaries are slow, because all sites start at once.
+    warmUpMs: 60000,
   },
   stall: { title: 'a node whose streams stall leaves', expected: 'out', seconds: 120, fault: setFault('stall') },
   truncated: { title: 'a node whose responses break off leaves', expected: 'out', seconds: 60, fault: setFault('truncated') },

@@ -83,7 +83,8 @@ async function prepareSite(scene, theCase) {
   for (const name of ['a', FAULTY, 'c']) nodes.push(await startNode(scene, name, original, theCase));
   // Long prompts are costly on a CPU, so a site with damaged weights gets no depth check.
   const depth = { interval: `${DEPTH_INTERVAL_S}s`, tokens_per_hour: relay ? 2000000 : 0 };
-  // At these engines the depth check would wait for ten minutes without users.
+  // The defaults cannot show these two faults in a test's time. At these engines the depth check waits for ten minutes
+  // without users, and an idle node then gets it once a day (docs/guide/canary.md). All other cases keep `yields`.
   const canary = { name: 'canary', depth, ...(relay && { yields: false }) };
   return Site.prepare(scene, {
     nodes, cluster: {}, traffic: { hosts: ['m1'] },
