@@ -18,3 +18,9 @@ test('./dev run --once: an answer outlives its server', { timeout: STORY_MS }, a
   assert.match(healed.alert, /engine-/);
   assert.ok(saved.words_before_kill > 0 && saved.words > saved.words_before_kill);
 });
+
+test('./dev run ends by itself without a terminal, and tells its story in plain words', { timeout: STORY_MS }, async () => {
+  const said = await runToEnd(process.execPath, [path.join(ROOT, 'tests/system/trial/trial.js'), '--bin', BIN], STORY_MS);
+  assert.match(said, /Saved 1 request[^]*The demo passed\.\n$/);
+  assert.doesNotMatch(said, /\b(ended|canary|diverted|verdict|proof|SIGSTOP)\b/);
+});

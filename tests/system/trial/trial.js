@@ -22,7 +22,7 @@ const USAGE = `usage: ./dev run [--balancer NAME] [--engine NAME [--shipped-timi
   --engine NAME   three servers of a real engine: ${Object.keys(SERVERS).join(', ')}
   --shipped-timings
                   leave the canary as that engine's profile has it
-  --once          tell the story and exit: 0 only if all of it held
+  --once          exit after the demo, with 0 only if it passed; the default without a terminal
   --output json   the last line of stdout is one JSON object with the figures
   --keep          keep the temporary folder with files and logs`;
 const LOG_LINES = 12;
@@ -54,6 +54,7 @@ function readOptions() {
     }
     if (!['text', 'json'].includes(values.output)) throw new Error('--output is text or json');
     if (values.output === 'json' && !values.once) throw new Error('--output json needs --once');
+    values.once ||= !process.stdin.isTTY || !process.stdout.isTTY;
     values.balancer ??= values.engine === undefined ? 'gateway' : 'haproxy';
     if (!BALANCER_NAMES.includes(values.balancer)) throw new Error(`--balancer is ${BALANCER_NAMES.join(' or ')}`);
     if (values.balancer === 'gateway' && values.engine !== undefined) {
@@ -107,12 +108,8 @@ async function tellAndStay(trial, result) {
     reportLoad(trial);
     await (trial.engine ? engineStory.tell(trial, result) : heal(trial, result, result.why));
   }
-  if (process.stdin.isTTY) listenToKeys(trial);
-  trial.timeline.say(
-    'trial',
-    process.stdin.isTTY ? 'k kills a node, q or Ctrl-C leaves' : 'Ctrl-C leaves',
-    'bold',
-  );
+  listenToKeys(trial);
+  trial.timeline.say('demo', 'Press k to kill a server, or q to quit', 'bold');
   await trial.bus.until('somebody leaves', 2 ** 31 - 1, () => false);
 }
 
@@ -169,7 +166,7 @@ function report(trial, result, options) {
   if (options.output === 'json') {
     console.log(JSON.stringify(result));
   } else if (options.once) {
-    console.log(result.ok ? 'The trial held.' : 'The trial did NOT hold.');
+    console.log(result.ok ? 'The demo passed.' : 'The demo FAILED.');
   }
   return exitCode;
 }

@@ -84,11 +84,11 @@ async function hang(trial, node, why, beforeRelease) {
   const { how, release } = await server.hang(path.dirname(trial.binaries.fettled));
   const began = performance.now();
   timeline.kill(began);
-  timeline.say('trial', `${node} hangs: ${how}`, 'bold', began);
+  timeline.say('demo', `${node} hangs: ${how}`, 'bold', began);
   const end = async () => {
     const { status } = await server.ask(server.healthPath);
     if (status !== 200) why.push(`${server.healthPath} of the hung server gave ${status}, not 200`);
-    timeline.say('trial', `${server.healthPath} of ${node} still gives ${status}; the hang ends now`, 'bold');
+    timeline.say('demo', `${server.healthPath} of ${node} still gives ${status}; the hang ends now`, 'bold');
     beforeRelease?.();
     await release();
   };

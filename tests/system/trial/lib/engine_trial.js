@@ -62,7 +62,7 @@ class EngineTrial extends Trial {
 
   async start() {
     this.timeline.say('spec', `says engine: ${this.engine}${this.canary && `, and gives its canary ${this.canary}`}`);
-    this.timeline.say('trial', `starts three nodes with ${this.model}`);
+    this.timeline.say('demo', `starts three nodes with ${this.model}`);
     await super.start();
   }
 
@@ -99,7 +99,7 @@ class EngineTrial extends Trial {
     const at = performance.now();
     server.kill();
     this.timeline.kill(at);
-    this.timeline.say('trial', `kill -9 of node ${name} (pid ${pid})`, 'bold', at);
+    this.timeline.say('demo', `kill -9 of node ${name} (pid ${pid})`, 'bold', at);
     return at;
   }
 

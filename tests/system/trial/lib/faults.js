@@ -25,7 +25,7 @@ const round = (milliseconds) => Math.round(milliseconds * 10) / 10;
 async function hang(trial, result, why) {
   const { balancer, bus, events, watch, timeline } = trial;
   const bound = LIVE.interval_ms + LIVE.timeout_ms * LIVE.fall + BUSY_MS + REACTION_MS;
-  timeline.say('trial', `a node hangs: to be seen within ${bound} ms`, 'bold');
+  timeline.say('demo', `a node hangs: to be seen within ${bound} ms`, 'bold');
   watch.pace(HaproxyWatch.FAST_MS);
   const stopped = trial.signalServer(HUNG, 'SIGSTOP');
   // While users' requests wait there it is only stalled, so its verdict may be `degraded`.
@@ -131,7 +131,7 @@ async function leaderKilled(trial, result, why) {
     const { cluster } = await untilStatus(trial, trial.members[0], 'a leader', (s) => s.cluster.leader);
     const leader = trial.members.find((member) => member.name === cluster.leader);
     const host = trial.members.find((member) => member !== leader);
-    timeline.say('trial', `the leader ${leader.name} dies in the middle of a run on ${host.name}`, 'bold');
+    timeline.say('demo', `the leader ${leader.name} dies in the middle of a run on ${host.name}`, 'bold');
     await applyPlaybook(trial, host, counted);
     const killed = trial.killServer(VICTIM);
     const { run, incident } = await bus.until('the run has begun', FACT_MS, () =>
@@ -140,7 +140,7 @@ async function leaderKilled(trial, result, why) {
     await untilStatus(trial, host, 'the run is at its held step', () =>
       trial.effects.lines().some((line) => line.startsWith('hold ')),
     );
-    timeline.say('trial', `kill -9 of the leader ${leader.name}`, 'bold');
+    timeline.say('demo', `kill -9 of the leader ${leader.name}`, 'bold');
     await trial.processes.kill(leader.name).exit;
     await untilStatus(
       trial,

@@ -21,6 +21,17 @@ const QUESTION = {
   messages: [{ role: 'user', content: 'int main(void) { return 0; }' }],
 };
 
+/** The lines of `fettle up` that the story shows, and its words for them. The others are only in the log. @type {[RegExp, string][]} */
+const SHOWN = [
+  [/^(Send requests to|Web UI|Saved|Lost) .*/, '$&'],
+  [/^\S+ is down: .*/, '$&'],
+  [/^(\S+ is healthy).*/, '$1'],
+  [/^(\S+) is out of traffic.*/, '$1 gets no more requests'],
+  [/^(\S+) is back in traffic.*/, '$1 gets requests again'],
+  [/^Starting the engine again.*/, 'Restarting the server'],
+  [/.* now go on if their node crashes.*/, 'Ready: this model can continue an interrupted response'],
+];
+
 /** @typedef {{ok: boolean, healed: object | null, control: object | null, saved: object | null, duration_s: number, why: string[]}} Result */
 
 /** @type {(text: string) => string[]} */
@@ -44,7 +55,9 @@ class GatewayTrial extends Trial {
   }
 
   async start() {
-    this.timeline.say('trial', this.folder, 'dim');
+    this.timeline.say('demo', `The files and logs are in ${this.folder}`, 'dim');
+    this.receiver.onDelivery = ({ status, text }) =>
+      this.timeline.say(status === 'resolved' ? 'all-clear' : 'alert', text, status === 'resolved' ? 'green' : 'red');
     this.receiverPort = await freePort();
     await this.receiver.listen(this.receiverPort);
   }
@@ -55,7 +68,7 @@ class GatewayTrial extends Trial {
     this.port = await freePort();
     const args = ['up', '--listen', `127.0.0.1:${this.port}`, '--ui-port', String(await freePort()), ...more];
     const folder = `FETTLE_UP_DIR=${path.join(this.folder, name)}`;
-    this.timeline.say('trial', `${folder} fettle ${args.join(' ')}`, 'bold');
+    this.timeline.say('demo', `${folder} fettle ${args.join(' ')}`, 'dim');
     this.#follow(this.processes.start(name, 'env', [folder, this.binaries.fettle, ...args]).log);
     await this.#untilPrints(/now go on if their node crashes/, since);
   }
@@ -65,19 +78,20 @@ class GatewayTrial extends Trial {
     const { bus, timeline } = this;
     const port = await freePort();
     this.servers = [{ name: 'only', port }];
+    timeline.say('demo', '1. Fettle runs a small model server, which will hang in the middle of a response', 'bold');
     this.receiver.secret = ''; // `fettle up` signs no alert
     await this.#up('up-one', ['--receiver', `http://127.0.0.1:${this.receiverPort}/hook`, '--',
       process.execPath, MODEL_SERVER, '--port', String(port), '--faults']);
     const uncut = new Request(bus, { ...TRIAL_MODEL, port: this.port, body: QUESTION });
     await bus.until('the first response ends', WAIT_MS, () => uncut.ended);
     if (!uncut.ok) throw new Error(`the first response failed: ${uncut.body}`);
-    timeline.say('client', `the whole response is ${quoted(uncut.text)}`);
+    timeline.say('client', `the model guesses the language of some code, so a whole response is ${quoted(uncut.text)}`);
 
     const chat = await this.#beginResponse(this.port);
-    timeline.say('client', `the only node has written ${quoted(chat.text)}`);
+    timeline.say('client', `the server has written ${quoted(chat.text)}`);
     process.kill(serverBelow(this.processes.started.get('up-one').pid)[0], 'SIGSTOP');
     timeline.kill(performance.now());
-    timeline.say('trial', 'SIGSTOP: it hangs now. Fettle makes sure of that before it restarts the node', 'bold');
+    timeline.say('demo', 'The server hangs now. Fettle waits about 20 s to be sure, and then restarts it', 'bold');
     await bus.until('the response ends', WAIT_MS, () => chat.ended);
     const equal = chat.ok && chat.text === uncut.text;
     if (!equal) throw new Error(`the response did not outlive the hang: ${chat.body.slice(-300)}`);
@@ -101,7 +115,7 @@ class GatewayTrial extends Trial {
   }
 
   async #startPeers() {
-    this.timeline.say('trial', 'with a second node, a response need not wait for the restart', 'bold');
+    this.timeline.say('demo', '2. With two servers, a response need not wait for a restart', 'bold');
     this.servers = [];
     for (const name of this.serverNames) this.servers.push({ name, port: await freePort() });
     await Promise.all(this.servers.map(({ name }) => this.startServer(name)));
@@ -112,12 +126,12 @@ class GatewayTrial extends Trial {
   async tell(result) {
     const uncut = await this.#healOnlyNode(result);
     await this.#startPeers();
-    this.timeline.say('trial', 'control: straight at a node, a kill must cut the response', 'bold');
+    this.timeline.say('demo', 'For comparison, a client talks to a server directly, and that server crashes', 'bold');
     const { chat: cut } = await this.killInAnswer(this.servers[0].port);
     result.control = { whole: cut.ok, words: wordsOf(cut.text).length };
     if (cut.ok) result.why.push('control: the response was not cut');
 
-    this.timeline.say('trial', 'the story: the same through the gateway', 'bold');
+    this.timeline.say('demo', 'Now the same crash, while the client talks to Fettle', 'bold');
     const since = this.printed.length;
     const { chat, wordsBefore } = await this.killInAnswer(this.port);
     result.saved = {
@@ -139,7 +153,7 @@ class GatewayTrial extends Trial {
     const chat = await this.#beginResponse(port);
     const before = chat.text;
     const writer = this.servers.find(({ name }) => name === chat.headers['x-served-by']) ?? this.servers[0];
-    timeline.say('client', `${writer.name} has written ${quoted(before)}`);
+    timeline.say('client', `server ${writer.name} has written ${quoted(before)}`);
     this.killServer(writer.name);
     await bus.until('the response goes on or ends', WAIT_MS, () => chat.text !== before || chat.ended);
     if (!chat.ended) timeline.say('client', 'the next word arrives', 'green');
@@ -161,6 +175,11 @@ class GatewayTrial extends Trial {
       request({ port, method: 'POST', path: '/fault', body, timeoutMs: WAIT_MS })));
   }
 
+  /** `fettle up` names a server by its address. @param {string} text */
+  #withNames(text) {
+    return this.servers.reduce((so, { name, port }) => so.replaceAll(`127.0.0.1-${port}`, `server ${name}`), text);
+  }
+
   /** @param {string} log */
   #follow(log) {
     let taken = 0;
@@ -169,7 +188,9 @@ class GatewayTrial extends Trial {
       for (const line of lines.slice(taken)) {
         taken += 1;
         this.printed.push(line);
-        if (line) this.timeline.say('fettle up', line.replace(/^(fettle: )?(\d\d:\d\d:\d\d +)?/, ''), 'cyan');
+        const text = line.replace(/^(fettle: )?(\d\d:\d\d:\d\d +)?/, '');
+        const shown = SHOWN.find(([pattern]) => pattern.test(text));
+        if (shown) this.timeline.say('fettle', this.#withNames(text.replace(...shown)), 'cyan');
       }
       this.bus.changed();
     }, LOOK_MS).unref();

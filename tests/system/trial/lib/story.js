@@ -48,7 +48,7 @@ function untilCalm(trial) {
  */
 async function control(trial, result, why) {
   const { bus, load, watch, events, receiver, timeline } = trial;
-  timeline.say('trial', 'control: Fettle is frozen, so a crashed node must hurt', 'bold');
+  timeline.say('demo', 'control: Fettle is frozen, so a crashed node must hurt', 'bold');
   await trial.fettle('freeze', '--for', '10m', '--reason', 'control of the trial');
   const killed = trial.killServer(VICTIM);
   await bus.pass(CONTROL_MS);
@@ -169,13 +169,13 @@ function count(trial, { killed, isolatedAt, incident }, result, why) {
 
 /** Kill, verdict, isolation, alert, restart, restore, resolved; fills `result`, adds to `why`. */
 async function heal(trial, result, why) {
-  trial.timeline.say('trial', 'the story: a node crashes, and Fettle may act', 'bold');
+  trial.timeline.say('demo', 'the story: a node crashes, and Fettle may act', 'bold');
   const seen = await detectAndIsolate(trial, result, why);
   await restore(trial, seen, result);
   count(trial, seen, result, why);
   const { requests } = result;
   trial.timeline.say(
-    'trial',
+    'demo',
     `detected ${result.detected_ms} ms and isolated ${result.isolated_ms} ms after the kill; ` +
       `${requests.failed} of ${requests.sent} requests failed, ` +
       `${requests.failed_after_isolation} of them after isolation`,

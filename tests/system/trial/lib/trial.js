@@ -47,7 +47,7 @@ class Trial {
 
   async start() {
     this.#checkBinaries();
-    this.timeline.say('trial', this.folder, 'dim');
+    this.timeline.say('demo', this.folder, 'dim');
     await this.#plan();
     await Promise.all(this.servers.map((server) => this.startServer(server.name)));
     const { kind, title, port, lacks } = this.balancer;
@@ -95,7 +95,7 @@ class Trial {
       port,
       path: '/health',
     });
-    this.timeline.say('node', `${name} responds on 127.0.0.1:${port} (pid ${one.pid})`, 'cyan');
+    this.timeline.say('server', `${name} runs at 127.0.0.1:${port} (process ${one.pid})`, 'cyan');
   }
 
   /** kill -9 of a model server; when it was sent. */
@@ -103,7 +103,7 @@ class Trial {
     const at = performance.now();
     const { pid } = this.processes.kill(`server-${name}`);
     this.timeline.kill(at);
-    this.timeline.say('trial', `kill -9 of node ${name} (pid ${pid})`, 'bold', at);
+    this.timeline.say('demo', `Server ${name} crashes: kill -9 ${pid}`, 'bold', at);
     return at;
   }
 
@@ -112,7 +112,7 @@ class Trial {
     const at = performance.now();
     const { pid } = this.processes.signal(`server-${name}`, signal);
     if (signal === 'SIGSTOP') this.timeline.kill(at);
-    this.timeline.say('trial', `${signal} of node ${name} (pid ${pid})`, 'bold', at);
+    this.timeline.say('demo', `${signal} of node ${name} (pid ${pid})`, 'bold', at);
     return at;
   }
 
@@ -127,7 +127,7 @@ class Trial {
 
   /** `fettle` on the first member's socket. */
   fettle(...args) {
-    this.timeline.say('trial', `fettle ${args.join(' ')}`, 'bold');
+    this.timeline.say('demo', `fettle ${args.join(' ')}`, 'bold');
     return fettle(this, this.members[0], ...args);
   }
 
