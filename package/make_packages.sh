@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Packs a finished build as a .deb, an .rpm, a tarball and an OCI image. `./dev package` runs it.
+# Packs a finished build as a .deb, an .rpm, a tarball and an OCI image, with checksums. `./dev package` runs it.
 # Usage: make_packages.sh BUILD FOLDER
 set -euo pipefail
 umask 022
@@ -29,6 +29,11 @@ mv "$work"/cpack/*.{deb,rpm} "$folder"
 
 stage "$work/tarball" /usr/local
 mv "$work/tarball/usr/local" "$work/$name"
+install -D "$work/$name/bin/fettle" "$work/$name/libexec/fettle"
+install "$here/launcher.sh" "$work/$name/bin/fettle"
+install -Dm644 "$here/libraries.txt" "$work/$name/share/fettle/libraries.txt"
 tar -C "$work" --owner=0 --group=0 --sort=name -czf "$folder/$name.tar.gz" "$name"
 
 "$here/make_image.sh" "$work/image" "$version" "$folder/fettle-$version-image.tar" "$sysroot"
+
+(cd "$folder" && sha256sum fettle* >SHA256SUMS)

@@ -60,7 +60,8 @@ test('the programs of the tarball start there, and the loader has no warning', L
 
 test('the .deb has the same programs and libraries', LONG, async () => {
   await runToEnd('dpkg-deb', ['--extract', packageFile('.deb'), `${folder}/deb`]);
-  for (const name of ['bin', 'sbin', 'lib/fettle']) {
+  await runToEnd('cmp', [`${folder}/deb/usr/bin/fettle`, `${ROOT}/usr/local/libexec/fettle`]);
+  for (const name of ['sbin', 'lib/fettle']) {
     await runToEnd('diff', ['--recursive', `${folder}/deb/usr/${name}`, `${ROOT}/usr/local/${name}`]);
   }
 });

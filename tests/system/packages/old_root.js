@@ -27,7 +27,7 @@ async function addLibraries(root) {
 
 /**
  * Makes the root in `folder`. `folder`/bin gets a `fettle` and a `fettled` that run those of `prefix`
- * in the root, where they see `shared` too.
+ * in the root, where they see `shared` too. The root has no shell for the tarball's launcher.
  */
 async function makeOldRoot(folder, prefix, shared) {
   const root = path.join(folder, 'root');
@@ -36,7 +36,7 @@ async function makeOldRoot(folder, prefix, shared) {
   for (const name of ['proc', 'dev', shared]) fs.mkdirSync(path.join(root, name), { recursive: true });
   put(root, 'etc/passwd', 'root:x:0:0::/:/nonexistent\n');
   put(root, 'etc/nsswitch.conf', 'hosts: files dns\n');
-  for (const program of ['bin/fettle', 'sbin/fettled', 'sbin/fettle-gateway']) {
+  for (const program of ['libexec/fettle', 'sbin/fettled', 'sbin/fettle-gateway']) {
     put(folder, `bin/${path.basename(program)}`, `#!/bin/sh
 exec unshare --mount sh -ec 'for one in /proc /dev ${shared}; do mount --rbind $one ${root}$one; done
   exec chroot ${root} ${prefix}/${program} "$@"' ${program} "$@"
