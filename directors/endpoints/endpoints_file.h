@@ -1,5 +1,5 @@
 // The file of endpoints that Fettle writes for a gateway, as JSON or by a template, and the reports
-// that a gateway sends back. docs/guide/load-balancers.md has the formats. Pure.
+// that a gateway sends back. docs/reference/load-balancers.md has the formats. Pure.
 #pragma once
 
 #include <cstdint>

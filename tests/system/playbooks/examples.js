@@ -51,8 +51,9 @@ function testOf(text) {
   const [, reading, limit, unit] = /when: (\S+) > (\d+)(\w*)/.exec(text) ?? [];
   if (reading) {
     // A file without services, as for `fettle up --file`, is played at the node `engine`.
-    const readings = `readings: {0s: {engine: {${reading}: ${2 * limit}${unit}}}}`;
-    return { playbook, tests: `tests: [{name: ${playbook}, ${readings}, expect: [{within: 30m, action: unit.restart}]}]\n` };
+    const readings = `readings: {0s: {${/^version:/m.test(text) ? 'engine' : 'chat-a'}: {${reading}: ${2 * limit}${unit}}}}`;
+    const action = [...text.split(/^ {2}- name:/m)[1].matchAll(/action: ([\w.]+)/g)].at(-1)[1];
+    return { playbook, tests: `tests: [{name: ${playbook}, ${readings}, expect: [{within: 30m, action: ${action}}]}]\n` };
   }
   const [, verdict] = /verdict: (\w+)/.exec(text) || [null, 'down'];
   const [, reason] = /reason: \[(\w+)/.exec(text) || [null, verdict === 'degraded' ? 'slow' : 'refused'];
