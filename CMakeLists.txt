@@ -343,6 +343,9 @@ install(TARGETS fettled fettle-gateway DESTINATION ${CMAKE_INSTALL_SBINDIR})
 install(FILES README.md CHANGELOG.md SECURITY.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} REGEX "/docs/dev$" EXCLUDE)
 install(DIRECTORY etc/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)
+# The manual links to the examples by their place in the source tree.
+install(CODE "file(CREATE_LINK examples
+  \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR}/etc\" SYMBOLIC)")
 add_subdirectory(package) # the last one: it packs what is installed above
 
 if(NOT BUILD_TESTING)

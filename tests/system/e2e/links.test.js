@@ -5,23 +5,21 @@ const assert = require('node:assert');
 const fs = require('node:fs');
 const path = require('node:path');
 const {test} = require('node:test');
-const {ROOT} = require('../../support/js/scene.js');
+const {ROOT, Scene} = require('../../support/js/scene.js');
+const {install} = require('../../support/js/systemd_host.js');
 
 const SKIPPED = /^(build|\.git|tests\/releases\/[^/]+)$|(^|\/)node_modules$/;
-const INSTALLED = /^(README\.md|CHANGELOG\.md|SECURITY\.md|docs\/(?!dev\/).*)$/;
-const NOT_INSTALLED = /^(docs\/dev(\/|$)|CONTRIBUTING\.md$)/;
 
-/** The Markdown files under `folder`, relative to the project's root. */
-const pagesIn = (folder) =>
-    fs.readdirSync(path.join(ROOT, folder), {withFileTypes: true}).flatMap((entry) => {
+/** The Markdown files under `folder` of `root`. @type {(root: string, folder?: string) => string[]} */
+const pagesIn = (root, folder = '.') =>
+    fs.readdirSync(path.join(root, folder), {withFileTypes: true}).flatMap((entry) => {
       const name = path.join(folder, entry.name);
-      if (entry.isDirectory()) return SKIPPED.test(name) ? [] : pagesIn(name);
-      return name.endsWith('.md') ? [name] : [];
+      if (entry.isDirectory()) return SKIPPED.test(name) ? [] : pagesIn(root, name);
+      return name.endsWith('.md') ? [path.join(root, name)] : [];
     });
 
-/** A page without its blocks of code. */
-const prose = (page) =>
-    fs.readFileSync(path.join(ROOT, page), 'utf8').replace(/^ *```.*?^ *```$/gms, '');
+/** A page without its blocks of code. @type {(page: string) => string} */
+const prose = (page) => fs.readFileSync(page, 'utf8').replace(/^ *```.*?^ *```$/gms, '');
 
 /** The anchors that GitHub makes of a page's headings; a repeated one gets a number. */
 function anchorsOf(page) {
@@ -34,24 +32,27 @@ function anchorsOf(page) {
   });
 }
 
-const links = pagesIn('.').flatMap(
-    (page) => [...prose(page).replace(/`[^`\n]*`/g, '').matchAll(/\]\((?![a-z]+:)([^)\s]+)\)/g)]
-                  .map(([, link]) => {
-                    const [file, anchor] = link.split('#');
-                    const target = file ? path.join(path.dirname(page), file) : page;
-                    return {page, target, anchor, shown: `${page}: ${link}`};
-                  }));
-
-const linksWhere = (wrong) => links.filter(wrong).map(({shown}) => shown);
-
-test('every relative link and anchor resolves', () => {
+/** @param {string} root @returns {string[]} the relative links of its pages that lead to no file or anchor */
+function deadLinksIn(root) {
+  const links = pagesIn(root).flatMap(
+      (page) => [...prose(page).replace(/`[^`\n]*`/g, '').matchAll(/\]\((?![a-z]+:)([^)\s]+)\)/g)]
+                    .map(([, link]) => {
+                      const [file, anchor] = link.split('#');
+                      const target = file ? path.join(path.dirname(page), file) : page;
+                      return {target, anchor, shown: `${path.relative(root, page)}: ${link}`};
+                    }));
   assert.ok(links.length > 100 && links.some(({anchor}) => anchor));
-  const broken = ({target, anchor}) =>
-      !fs.existsSync(path.join(ROOT, target)) || (anchor && !anchorsOf(target).includes(anchor));
-  assert.deepStrictEqual(linksWhere(broken), []);
-});
+  const dead = ({target, anchor}) => !fs.existsSync(target) || (anchor && !anchorsOf(target).includes(anchor));
+  return links.filter(dead).map(({shown}) => shown);
+}
 
-test('no installed page links to the developers\' pages', () => {
-  const leaves = ({page, target}) => INSTALLED.test(page) && NOT_INSTALLED.test(target);
-  assert.deepStrictEqual(linksWhere(leaves), []);
+test('every relative link and anchor resolves', () => assert.deepStrictEqual(deadLinksIn(ROOT), []));
+
+test('so does each of the installed manual', {timeout: 120000}, () => Scene.play(async (scene) => {
+  await install(scene.folder, '/usr');
+  assert.deepStrictEqual(deadLinksIn(path.join(scene.folder, 'usr/share/doc/fettle')), []);
+}));
+
+test('each page of docs/ begins with a heading', () => {
+  assert.deepStrictEqual(pagesIn(ROOT, 'docs').filter((page) => !prose(page).startsWith('# ')), []);
 });
