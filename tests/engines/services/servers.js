@@ -20,17 +20,19 @@ const QUIET = {
 };
 const json = (body) => ['--header', 'Content-Type: application/json', '--data', JSON.stringify(body)];
 
-/** A second of a tone, as 16-bit WAV of 16 kHz. */
+/** A second of silence, as 16-bit WAV of 16 kHz. */
 function sound() {
   const wav = Buffer.alloc(44 + 32000);
   wav.write('RIFF....WAVEfmt ');
   [[4, wav.length - 8], [16, 16], [20, 0x10001], [24, 16000], [28, 32000], [32, 0x100002], [40, 32000]].forEach(([place, value]) => wav.writeUInt32LE(value, place));
   wav.write('data', 36);
-  for (let i = 0; i < 16000; ++i) wav.writeInt16LE(Math.round(3000 * Math.sin(i / 6)), 44 + 2 * i);
   return wav;
 }
 
-/** `curl`: the path and arguments of a request, where the server's manual uses curl. `canary`: what it needs beside its profile. */
+/**
+ * `curl`: the path and arguments of a request, where the server's manual uses curl. `canary`: what it needs beside its profile.
+ * `gapMs`: requests that come more often overload it.
+ */
 const SERVERS = {
   fastapi: {
     needs: at('fastapi/requirements.txt'),
@@ -56,7 +58,8 @@ const SERVERS = {
   whispercpp: {
     needs: at('models/whisper.bin'),
     command: ({ port, home }) => [`PATH=${home}/apps/bin:/usr/bin:/bin`, at('whisper/bin/whisper-server'), '-m', at('models/whisper.bin'),
-      '-t', '1', '-ac', '32', '-nf', '-nt', '--convert', '--port', port],
+      '-t', '1', '-ac', '32', '-nf', '-bs', '1', '-bo', '1', '--convert', '--port', port],
+    gapMs: 6000,
     curl(text, home) {
       const file = path.join(home, `${text.replace(' ', '-')}.wav`);
       fs.writeFileSync(file, Buffer.concat([sound(), Buffer.from(`TEXT:${text}`)]));

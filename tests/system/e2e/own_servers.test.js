@@ -27,7 +27,7 @@ async function useUntilServed(server, isOver = () => true, gapMs = 3000) {
     const text = `text ${++texts}`;
     sent.add(text);
     server.send(text);
-  }, gapMs);
+  }, server.kind.gapMs ?? gapMs);
   try {
     await server.up.until('a request is served', () => isOver() && server.results.some((one) => one.ok && sent.has(one.text)), WITHIN_MS);
   } finally {
@@ -36,7 +36,8 @@ async function useUntilServed(server, isOver = () => true, gapMs = 3000) {
 }
 
 async function repairs(server, fault, report, gapMs) {
-  await useUntilServed(server, undefined, 1000);
+  // On a busy machine the first requests may wait long enough for an alert, which must resolve first.
+  await useUntilServed(server, () => (server.receiver.deliveries.at(-1)?.severity ?? 'info') === 'info', 1000);
   const [old, alerts, began] = [server.pid(), server.receiver.deliveries.length, Date.now()];
   FAULTS[fault](server);
   let toldAfter;
