@@ -1,6 +1,7 @@
 // The verb `fettle up`, and how other commands find its member.
 #include <unistd.h>
 
+#include <algorithm>
 #include <memory>
 
 #include "base/text.h"
@@ -36,19 +37,39 @@ void add_lasting_options(CLI::App& verb, Chosen& chosen, up::Options& options) {
       ->excludes("--in-place", "--listen", "--path", "--gateway-memory", "--access-log");
 }
 
+std::string how_to_see_why(const up::Paths& paths) {
+  return access(paths.installation().c_str(), F_OK) == 0
+             ? " See why: systemctl --user status fettle-up-" + paths.name
+             : "";
+}
+
 /// The members that a command may mean: the named one, the one without a name, or all others.
-Result<std::vector<up::Paths>> members_of_up(const std::string& name) {
-  if (name.empty() && up::holder_of(up::paths_of_user())) return std::vector{up::paths_of_user()};
+Result<std::vector<up::Paths>> members_of_up(const std::string& name, bool shows_all) {
   std::vector<up::Paths> running = up::paths_of_all_names();
   std::erase_if(running, [&](const up::Paths& one) {
     return (!name.empty() && one.name != name) || !up::holder_of(one);
   });
+  if (name.empty() && up::holder_of(up::paths_of_user())) {
+    if (!shows_all) running.clear();
+    running.insert(running.begin(), up::paths_of_user());
+  }
   if (name.empty() || !running.empty()) return running;
   FETTLE_TRY(const up::Paths paths, up::paths_of_name(name));
-  const bool is_installed = access(paths.installation().c_str(), F_OK) == 0;
   return fail(Code::Unreachable,
-              "No `fettle up --name " + name + "` of yours runs." +
-                  (is_installed ? " See why: systemctl --user status fettle-up-" + name : ""));
+              "No `fettle up --name " + name + "` of yours runs." + how_to_see_why(paths));
+}
+
+/// A good report on `shown` must not pass for one on all of the user's engines.
+void note_names_left_out(const std::vector<up::Paths>& shown) {
+  for (const up::Paths& one : up::paths_of_all_names()) {
+    if (std::ranges::count(shown, one.name, &up::Paths::name) > 0) continue;
+    const char* name = one.name.c_str();
+    if (up::holder_of(one)) {
+      std::fprintf(stderr, "This leaves out %s. For that, add --name %s.\n", name, name);
+    } else if (const std::string how = how_to_see_why(one); !how.empty()) {
+      std::fprintf(stderr, "%s is installed, and does not run.%s\n", name, how.c_str());
+    }
+  }
 }
 
 void use_member_of_up(const up::Paths& paths, Chosen& chosen) {
@@ -155,19 +176,21 @@ void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
        {"up", "setup", "join", "release", "init", "validate", "test", "schema", "completion"}) {
     if (app.got_subcommand(verb)) return;
   }
-  const auto members = members_of_up(chosen.up_name);
+  const bool shows_all =
+      app.got_subcommand("status") && !chosen.check && chosen.common.format == Format::Table;
+  const auto members = members_of_up(chosen.up_name, shows_all);
   if (!members) {
     chosen.act = [error = members.error()] { return say(error); };
     return;
   }
+  if (!is_named && (app.got_subcommand("status") || app.got_subcommand("doctor")))
+    note_names_left_out(*members);
   if (members->empty()) return;
   const std::string system = chosen.common.socket;
   chosen.common.server.clear();
   if (members->size() == 1) {
     use_member_of_up(members->front(), chosen);
   } else {
-    const bool shows_all =
-        app.got_subcommand("status") && !chosen.check && chosen.common.format == Format::Table;
     chosen.act = [&chosen, all = *members, status = shows_all ? chosen.act : nullptr] {
       return act_at_several(all, status, chosen);
     };

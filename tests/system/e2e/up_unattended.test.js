@@ -133,6 +133,24 @@ story('two names run side by side, one of them without a gateway', async (user) 
   assert.match(await user.fettle(2, ['up', '--install', ...SCRIPT]), /needs --name/);
 });
 
+story('status hides no name, beside a `fettle up` without one', async (user) => {
+  write(user, `exec ${engine('$1')}`);
+  const start = async (/** @type {string[]} */ more) => user.start(
+      ['up', ...more, '--no-gateway', '--ui-port', `${await freePort()}`, ...SCRIPT, `${await freePort()}`]);
+  for (const more of [[], ['--name', 'chat']]) await (await start(more)).says(/is healthy/);
+  const stopped = path.join(user.env.XDG_STATE_HOME, 'fettle/code');
+  const {uid, gid} = fs.statSync(user.home);
+  fs.mkdirSync(stopped, {mode: 0o700});
+  fs.chownSync(stopped, uid, gid);
+  fs.writeFileSync(path.join(stopped, 'installed.json'), '{}');
+
+  await shows(user, ['status'], /service inference is healthy[^]*service chat is healthy/);
+  await shows(user, ['status'], /code is installed, and does not run/);
+  await shows(user, ['status', '--check'], /This leaves out chat\. For that, add --name chat/);
+  assert.doesNotMatch(await user.fettle(0, ['--name', 'chat', 'status']), /code|inference/);
+  assert.doesNotMatch(await user.fettle(0, ['nodes']), /chat/);
+});
+
 story('a new model and key are learned, and an edited file is reloaded', async (user) => {
   const port = await freePort();
   write(user, `exec ${engine(port)}`);
