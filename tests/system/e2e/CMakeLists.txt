@@ -33,7 +33,7 @@ set(slow agents alertmanager_restart compaction containers cut_off director_faul
   other_balancers package page playbook_tests process real_engines receiver_faults restart setup_podman
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
-list(APPEND slow keepalived log_sources second_month two_boxes up_engines up_month up_unattended)
+list(APPEND slow keepalived log_sources second_month two_boxes up_engines up_month up_unattended up_web_ui)
 list(APPEND slow gateway_real_routing setup_compose)
 
 foreach(story ${stories})
@@ -71,7 +71,7 @@ quick_part(page "^a viewer signs in")
 quick_part(playbook_tests "^a test that fails says")
 quick_part(restart "^an operator's restart")
 quick_part(two_boxes "^an agent's operator")
-quick_part(up_unattended "^failing starts|^two names|^a new model|^a script|^no restart|^a removed folder")
+quick_part(up_unattended "^failing starts|^two names|^status hides|^a new model|^a script|^no restart|^a removed folder")
 quick_part(warning_signs "^the probe system|^a full disk")
 
 # The same tests at the engines of `./dev engines --newest`. Without those they are skipped.
