@@ -9,7 +9,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
 const { setTimeout: pause } = require('node:timers/promises');
-const { MODEL, SERVERS, chat, unavailable } = require('../../engines/servers.js');
+const { MODEL, NEWEST, SERVERS, chat, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
 const { Request } = require('../../support/js/client.js');
 const { eventually } = require('../../support/js/eventually.js');
@@ -92,7 +92,8 @@ for (const trigger of ['{schedule: every 1m}', '{when: process.memory > 10MiB, f
     (t) => Scene.play(async (scene) => t.diagnostic(`${await restartUnderLoad(scene, trigger)} responses`)));
 }
 
-test("a hung runner is replaced, and Ollama's other model loses nothing", { skip: unavailable('ollama'), timeout: 3 * WITHIN_MS }, () => Scene.play(async (scene) => {
+const NO_SLOTS = unavailable('ollama') || (!NEWEST && 'needs Ollama 0.30 or later: run ./dev engines --newest --ollama PROGRAM');
+test("a hung runner is replaced, and Ollama's other model loses nothing", { skip: NO_SLOTS, timeout: 3 * WITHIN_MS }, () => Scene.play(async (scene) => {
   const user = new User(scene);
   const server = new SERVERS.ollama(scene, { name: 'only', port: await freePort() });
   fs.chmodSync(server.home, 0o777);
@@ -119,6 +120,7 @@ test("a hung runner is replaced, and Ollama's other model loses nothing", { skip
   const stream = begin('hangs');
   await up.until('the response begins', () => stream.text.length > 20, WITHIN_MS);
   process.kill(hung, 'SIGSTOP');
+  assert.ok(!stream.ended, 'the fault came too late');
   const end = Date.now() + WITHIN_MS;
   while (Date.now() < end && !/is down[^]*is healthy/.test(up.output)) await isServed('other');
   assert.deepStrictEqual(living([hung, other]), [other], up.output.replace(/^(?!fettle).*\n/gm, ''));
