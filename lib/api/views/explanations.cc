@@ -89,7 +89,11 @@ nlohmann::ordered_json next_act_view(const core::State& state, const std::string
 nlohmann::ordered_json hang_limit_view(const core::State& state, const std::string& node) {
   const core::AppliedLimit limit = core::hang_limit_of(state, node);
   const core::HangLimitRow& row = core::row_of(limit.row);
-  std::string text = std::string(row.evidence) + ", for " + core::to_string(limit.length);
+  // A long limit may come from a measured response, whose microseconds tell a reader nothing.
+  const core::Duration shown = limit.length > std::chrono::minutes(1)
+                                   ? std::chrono::ceil<std::chrono::seconds>(limit.length)
+                                   : limit.length;
+  std::string text = std::string(row.evidence) + ", for " + core::to_string(shown);
   if (limit == core::AppliedLimit{core::HangLimit::Steps, row.length}) text += " and five steps";
   return {{"name", row.name},
           {"seconds", limit.length / std::chrono::seconds(1)},
