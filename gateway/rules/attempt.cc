@@ -166,10 +166,10 @@ void Attempt::caught_up() { exchange_.server_caught_up(); }
 void Attempt::head(ResponseHead head) {
   response = std::move(head);
   const std::string_view encoding = value_of(response.headers, "content-encoding");
-  if (status() == status::kOk && !is_opaque &&
-      (encoding.empty() || is_word(encoding, "identity"))) {
-    framing = framing_of(value_of(response.headers, "content-type"));
-  }
+  const auto declared = framing_of(value_of(response.headers, "content-type"));
+  has_events = declared.has_value();
+  if (status() == status::kOk && !is_opaque && (encoding.empty() || is_word(encoding, "identity")))
+    framing = declared;
   exchange_.responded(*this);
 }
 

@@ -77,6 +77,7 @@ class Attempt final : public ServerEvents {
 
   ResponseHead response;           // status 0: none yet
   std::optional<Framing> framing;  // of a response that is a stream of events
+  bool has_events = false;         // its content type says so, also if it passes unread
   std::string waiting;             // its response so far, until it is chosen for the client
   Time moved_at;                   // its newest token, or its start
   std::optional<Time> held_since;

@@ -329,8 +329,7 @@ void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const 
     const bool upload_is_slow = uploading_ && attempt->sent && !attempt->port->is_behind();
     const bool has_ended = opinion_.doubts(*attempt) && opinion_.has_doubted_ended();
     // Such a stream may be silent for ever.
-    const bool is_event_stream = request_.route.is_own_api &&
-                                 framing_of(value_of(attempt->response.headers, "content-type"));
+    const bool is_event_stream = request_.route.is_own_api && attempt->has_events;
     into.back().client_paced =
         has_ended || stream_.is_behind() || attempt->paused || upload_is_slow || is_event_stream;
     if (request_.route.api == Api::Other)
