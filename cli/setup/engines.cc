@@ -136,8 +136,9 @@ bool is_asked(const std::string& path, const Answers& answers, const spec::Engin
   // A key may guard the inference paths alone. A GET there computes nothing.
   if (path == "/v1/chat/completions") return has({"tgi", "generic"}, engine);
   if (std::ranges::count(kCommonQuestions, path) > 0) return true;
+  // A sign may have asked for `/` already, which is the last choice for a health path.
   return engine.empty() && !is_litellm(answers) &&
-         (own_health_path(answers).empty() || has(paths_of_signs(engines), path));
+         (has({"", "/"}, own_health_path(answers)) || has(paths_of_signs(engines), path));
 }
 
 bool asks_for_tls(const Answer& answer) {

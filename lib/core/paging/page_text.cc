@@ -260,13 +260,13 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
   const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
   const ServiceSpec* service =
       unexplained ? find_service(state.spec, subject.outages.front()->service) : nullptr;
-  if (service != nullptr && service->restart_slow && could_restart_slow_nodes(*service)) {
-    return "Fettle finds no node to repair yet. One that is idle and gives only 503 for 2 minutes "
-           "may get a restart. To do: run `fettle doctor`.";
-  }
   if (service != nullptr && service->judges_work) {
     return "Fettle finds no node to repair yet. One that stays idle while requests wait, or fails "
            "every request, gets a restart. To do: run `fettle doctor`.";
+  }
+  if (service != nullptr && service->restart_slow && could_restart_slow_nodes(*service)) {
+    return "Fettle finds no node to repair yet. One that is idle and gives only 503 for 2 minutes "
+           "may get a restart. To do: run `fettle doctor`.";
   }
   return unexplained
              ? reworded(state, "Fettle finds no server to repair. To do: run `fettle doctor`.",

@@ -5,7 +5,7 @@ version: 2
 services:
   # Servers that can stand in for each other.
   - name: chat
-    # Selects the probes. Chosen because /metrics has the counters of this engine.
+    # Selects the probes. Chosen because /metrics responds as vLLM does.
     engine: vllm
     # From /v1/models. Another model is a fault, so edit this before you switch.
     model: {id: chat}
