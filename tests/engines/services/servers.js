@@ -58,16 +58,16 @@ const SERVERS = {
   whispercpp: {
     needs: at('models/whisper.bin'),
     command: ({ port, home }) => [`PATH=${home}/apps/bin:/usr/bin:/bin`, at('whisper/bin/whisper-server'), '-m', at('models/whisper.bin'),
-      '-t', '1', '-ac', '32', '-nf', '-bs', '1', '-bo', '1', '--convert', '--port', port],
+      '-t', '1', '-ac', '32', '-bs', '1', '-bo', '1', '--convert', '--port', port],
     gapMs: 6000,
     curl(text, home) {
       const file = path.join(home, `${text.replace(' ', '-')}.wav`);
       fs.writeFileSync(file, Buffer.concat([sound(), Buffer.from(`TEXT:${text}`)]));
-      return ['/inference', '--form', `file=@${file}`];
+      return ['/inference', '--form', `file=@${file}`, '--form', 'temperature_inc=0']; // or it decodes silence again and again
     },
     canary(home) {
       fs.writeFileSync(path.join(home, 'speech.wav'), sound());
-      return `path: /inference, file: ${home}/speech.wav, json: {said: /text}`;
+      return `path: /inference, file: ${home}/speech.wav, body: {temperature_inc: 0}, json: {said: /text}`;
     },
   },
   infinity: {
