@@ -1,7 +1,7 @@
 // Happy path: the node's InferencePolicy allows a canary → read its file → send it → a status of
 // 200 to 299, with a result as the options demand → Pass. Failures: as those of any `http` probe,
-// but a wrong result is Nonsense. 429, 503 and 529 say that the node is full. Other 4xx, a redirect
-// and a file that cannot be read, are about our request.
+// but one that users may not notice is Nonsense. 429, 503 and 529 say that the node is full. Other
+// 4xx, a redirect and a file that cannot be read, are about our request.
 #include "probes/canary/own_canary.h"
 
 #include <utility>
@@ -89,13 +89,20 @@ class OwnCanary final : public Probe {
       look.detail = "status " + std::to_string(answer.status);
     } else {
       node_.record().canary_responded = io::Loop::now();
-      // Users get such results with a good status too, so their responses do not speak for the
-      // node.
-      if (look.outcome == core::Outcome::BadBody) look.outcome = core::Outcome::Nonsense;
     }
+    if (has_passed_ && is_hidden_from_users(look.outcome)) look.outcome = core::Outcome::Nonsense;
+    has_passed_ = has_passed_ || look.outcome == core::Outcome::Pass;
     const std::string quoted = printable(beginning(answer.body, kQuotedBytesMax));
     if (look.outcome != core::Outcome::Pass && !quoted.empty()) look.detail += ": " + quoted;
     asker_.look().answer(look.outcome, look.detail, std::move(look.readings));
+  }
+
+  /// Users may get the same fault with status 200: whisper.cpp has its error in the body, and
+  /// Gradio reports it after it has accepted the job. Their responses outweigh any outcome but
+  /// Nonsense.
+  [[nodiscard]] bool is_hidden_from_users(core::Outcome outcome) {
+    using enum core::Outcome;
+    return outcome == BadBody || (outcome == BadStatus && node_.situation().users.outcome == Pass);
   }
 
   Look concluded(Look look) {
@@ -118,6 +125,7 @@ class OwnCanary final : public Probe {
   io::BlockingCall reading_;
   std::optional<core::Time> sent_;
   bool is_open_ = false;
+  bool has_passed_ = false;  // until then, its request or its check may be wrong
 };
 
 }  // namespace

@@ -1,6 +1,8 @@
 // An `http` probe that posts: what it sends, and how it judges the result.
 #include <gtest/gtest.h>
 
+#include <atomic>
+
 #include "probes/canary/own_request.h"
 #include "probes/host/host_context.h"
 #include "tests/probes/asking.h"
@@ -41,7 +43,22 @@ TEST_F(OwnCanaries, ItsResultIsChecked) {
   EXPECT_EQ(gets(http(R"({"text":"Hello."})"), text).outcome, Outcome::Pass);
   EXPECT_EQ(gets(http("failed"), text).detail, "its body lacks `hello`: failed");
   EXPECT_EQ(gets(http("[0.5]"), numbers).outcome, Outcome::Pass);
-  EXPECT_EQ(gets(http("[NaN]"), numbers).outcome, Outcome::Nonsense);
+  EXPECT_EQ(gets(http("[NaN]"), numbers).outcome, Outcome::BadBody);
+}
+
+TEST_F(OwnCanaries, AWrongResultIsNonsenseOnlyOnceItHasPassed) {
+  std::atomic<int> asked = 0;
+  BadServer server([&asked](BadServer::Peer& peer, int) {
+    if (peer.hear()) peer.say(http(++asked == 2 ? "hello" : "failed"));
+  });
+  const core::ProbeSpec spec{.name = "canary",
+                             .kind = "http",
+                             .from = core::kCanary.from,
+                             .fault_class = core::kCanary.fault_class,
+                             .options = {{"method", "POST"s}, {"contains", "hello"s}}};
+  const auto probe = make(spec, {"app", {"127.0.0.1", server.port()}}, context_);
+  for (const Outcome expected : {Outcome::BadBody, Outcome::Pass, Outcome::Nonsense})
+    EXPECT_EQ(look(**probe).outcome, expected);
 }
 
 TEST_F(OwnCanaries, AFileIsUploadedOnlyIfTheHostAllowsIt) {
