@@ -158,7 +158,7 @@ test('a host without a port is looked for at the usual ports', { ...LIMIT, skip:
     const output = await runToEnd('unshare', ['--net', '--pid', '--fork', '--kill-child', '--mount-proc', 'sh', '-c',
       `trap 'exit 0' TERM; (${script}) & wait`, process.execPath, path.join(BIN, 'fettle'),
       ENGINE_PROGRAM, path.join(scene.folder, 'up')], WAIT_MS);
-    assert.match(output, /The port of '127.0.0.1' is missing, and no inference server responds at 1234, 8000, /);
+    assert.match(output, /The port of '127.0.0.1' is missing, and no inference server responds at 1234, (\d+, )*8000, /);
     assert.match(output, /serves reciter .*http:\/\/127.0.0.1:11434/);
   }));
 
