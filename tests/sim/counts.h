@@ -103,8 +103,9 @@ enum class Count : std::uint8_t {
   FoundMs,  // until a faulty server was first out of traffic
   FalseActs,
   Alerts,
-  RequestMs,  // the sum of the requests' times
-  Outages,    // days that ended so: no user got any answer for a minute
+  HealthyCritical,  // critical alerts of fleets without a fault
+  RequestMs,        // the sum of the requests' times
+  Outages,          // days that ended so: no user got any answer for a minute
 };
 
 inline constexpr std::array kCountNames = std::to_array<std::string_view>({"events",
@@ -197,6 +198,7 @@ inline constexpr std::array kCountNames = std::to_array<std::string_view>({"even
                                                                            "found_ms",
                                                                            "false_acts",
                                                                            "alerts",
+                                                                           "healthy_critical",
                                                                            "request_ms",
                                                                            "outages"});
 

@@ -26,7 +26,9 @@ void ClientRecord::delivered(const core::Alert& alert) {
   }
 }
 
-/// No open request has reached a node, and one has waited for 130 s beyond a start.
+/// No open request has reached a node, and one has waited for 130 s beyond a start. A fatal request
+/// does not count: it is kept from the nodes that are up, and one client is an outage only if none
+/// is (docs/guide/alerting.md#outages).
 bool ClientRecord::waits_too_long() const {
   const Scenario& scenario = play_.scenario;
   const Instant limit =
@@ -34,10 +36,11 @@ bool ClientRecord::waits_too_long() const {
   const auto has_node = [](const Play::Fate& fate) {
     return std::ranges::max(fate.connections) > 0;
   };
-  const auto is_overdue = [&](const Play::Fate& fate) {
-    return fate.open && fate.asked_at < limit;
+  const auto is_overdue = [&](const Request& request) {
+    const Play::Fate& fate = play_.fates[request.id];
+    return fate.open && fate.asked_at < limit && !request.fatal;
   };
-  return service_.since < limit && std::ranges::any_of(play_.fates, is_overdue) &&
+  return service_.since < limit && std::ranges::any_of(scenario.requests, is_overdue) &&
          std::ranges::none_of(play_.fates, has_node);
 }
 

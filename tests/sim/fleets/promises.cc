@@ -125,7 +125,9 @@ void Promises::delivered(const core::Alert& alert) {
   }
   if (alert.severity != core::Severity::Critical) return;
   critical_pages_.insert(alert.page);
-  if (play_.scenario.fault == Fault::None && play_.clock.now() > may_alert_until_) {
+  if (play_.scenario.fault != Fault::None) return;
+  ++play_.counts[Count::HealthyCritical];
+  if (play_.clock.now() > may_alert_until_) {
     play_.violate("no harm: a critical alert for a healthy fleet: " + alert.text);
   }
 }

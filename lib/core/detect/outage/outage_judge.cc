@@ -140,7 +140,8 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
 
 /// Requests that wait for a node count a minute after the time that is usual for that.
 void OutageJudge::take_queue(const DirectorWatch& watch, const DirectorLook& look, Time at) {
-  if (std::exchange(queued_, static_cast<std::int64_t>(look.waiting)) == 0) queued_since_ = at;
+  const bool was_empty = std::exchange(queued_, static_cast<std::int64_t>(look.waiting)) == 0;
+  (was_empty ? queued_since_ : released_at_) = at;
   const std::optional<Duration> usual = watch.gateway.usual_hold();
   if (usual && at - queued_since_ < *usual + (RecentCount::kWindow - kTimeToRepair))
     queue_usual_until_ = at;
@@ -358,6 +359,15 @@ OutageJudge::Outage OutageJudge::find_outage(const Tally& all, Time now) const {
           std::min(now - streak.first_loss, RequestLedger::kKeptFor)};
 }
 
+/// Held requests follow a passed canary to the node, and one of them may hang it again. So that
+/// canary ends no outage until the node shows life with them.
+bool OutageJudge::held_requests_wait() const {
+  return queued_ > 0 || std::ranges::any_of(nodes_, [this](const auto& entry) {
+           const NodeWork& node = entry.second;
+           return node.gets_traffic && node.running > 0 && node.lived_at <= released_at_;
+         });
+}
+
 bool OutageJudge::is_over(const Tally& all, Time now) const {
   if (queues_stall()) return false;
   if (outage_.by == Outage::By::Queue) return true;
@@ -365,7 +375,8 @@ bool OutageJudge::is_over(const Tally& all, Time now) const {
   if (outage_.by == Outage::By::Streak && ledger_.lasts(ledger_.streak())) return false;
   const std::int64_t bad = all.failed + all.still;
   const bool users_failed = now - failed_at_ < RecentCount::kWindow;
-  const Time good_at = std::max(served_at_, users_failed ? Time{} : canary_passed_at_);
+  const bool canary_counts = !users_failed && !held_requests_wait();
+  const Time good_at = std::max(served_at_, canary_counts ? canary_passed_at_ : Time{});
   const bool few_fail = good_at > bad_at_ - kOverAfter && all.served > 0 && all.served >= 2 * bad;
   const bool quiet = bad == 0 && FETTLE_MUTANT(outage_ends_without_good_news);
   return few_fail || quiet || good_at - bad_at_ >= kOverAfter;

@@ -115,6 +115,7 @@ class OutageJudge {
   void add_queue(Tally& all, Time now) const;
   [[nodiscard]] Outage find_outage(const Tally& all, Time now) const;
   [[nodiscard]] bool is_over(const Tally& all, Time now) const;
+  [[nodiscard]] bool held_requests_wait() const;
   [[nodiscard]] bool queues_stall() const;
   void update_warnings(Time now);
   [[nodiscard]] Tally tally(Time now) const;
@@ -137,6 +138,7 @@ class OutageJudge {
   Time bad_at_;              // when anything last failed or stood still
   std::int64_t queued_ = 0;  // requests that wait for a server at the gateway
   Time queued_since_;
+  Time released_at_;  // the last of them went to a node
   Time queue_usual_until_;
   Starvation starvation_;
   RequestLedger ledger_;

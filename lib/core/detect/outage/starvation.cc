@@ -110,7 +110,7 @@ std::string Starvation::advice(Time now) const {
   if (now - std::max(served_at_, first_token_at_) < kSpread) {
     return "It is overloaded" +
            (waiting_ > 1 ? ": " + std::to_string(waiting_) + " requests wait" : "") +
-           ", and a restart would not help. To do: reduce the load, or add a node.";
+           ". To do: reduce the load, or add a node.";
   }
   const bool writes = oldest_.answered > 0;
   if (oldest_.age < kSpread || (writes && !oldest_moves_ && !oldest_.client_paced)) return "";

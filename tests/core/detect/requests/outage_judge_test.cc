@@ -317,6 +317,18 @@ TEST(Outage, RequestsThatWaitForAServerAreOneUnlessItIsBackSoon) {
   EXPECT_TRUE(within(site.until_change(minutes(2), [&] { site.serves("a"); }), 1, 11));
 }
 
+TEST(Outage, ACanaryEndsNoneUntilTheNodeWorksOnTheHeldRequests) {
+  Site site;
+  site.look.rescues = true;
+  site.look.waiting = 3;
+  ASSERT_GT(site.until_change(minutes(3)), 0);
+  site.canary("a", Outcome::Pass);
+  site.look.waiting = 0;
+  site.begin("a", 3);
+  EXPECT_EQ(site.until_change(seconds(40)), 0) << "one of them may have hung it again";
+  EXPECT_TRUE(within(site.until_change(minutes(1), [&] { site.heartbeat = site.second; }), 1, 6));
+}
+
 RequestLook stream_at_gateway(std::uint64_t id, Duration age, std::uint64_t answered = 0) {
   return {.id = id,
           .server = "a",
