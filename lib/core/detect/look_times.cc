@@ -249,7 +249,9 @@ void LookTimes::finished(const Target& finished, const Judgement& judgement, con
   const bool recovers = !was_fine && fine && is_health_path(target.spec);
   const bool wakes = knows_sleep(target.spec);
   if ((recovers || wakes) && is_ready(target.node)) send_canaries(target.node, wakes, now.at);
-  if (judgement.confirm || target.again) {
+  if (recovers) recheck_slower_probes(target, now.at);
+  if (!target.again) target.rechecks = fine && target.rechecks > 0 ? target.rechecks - 1 : 0;
+  if (judgement.confirm || target.again || target.rechecks > 0) {
     set_due(target, std::max(now.at, target.began + target.confirm_gap));
   }
   if (was_fine && !fine && is_health_path(target.spec)) read_activity_first(target.node, now.at);
@@ -260,6 +262,17 @@ void LookTimes::finished(const Target& finished, const Judgement& judgement, con
   if (check.canary_in > Duration{0})
     set_due(target, std::min(target.due, now.at + check.canary_in));
   if (is_progress(target.spec.question())) read_gauges_beside_canary(target.node, now);
+}
+
+void LookTimes::recheck_slower_probes(const Target& health, Time now) {
+  for (auto& [key, target] : of_node(health.node)) {
+    const bool takes_no_turns = target.spec.from == From::Each || target.spec.from == From::Host;
+    const bool has_failed = target.last && !is_fine(*target.last);
+    if (!takes_no_turns || !has_failed || target.interval <= health.interval) continue;
+    target.rechecks = target.spec.rise;
+    target.again = target.in_flight;
+    if (!target.in_flight) set_due(target, now);
+  }
 }
 
 /// The verdict on a failing health path depends on whether the node works.

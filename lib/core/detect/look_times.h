@@ -8,7 +8,8 @@
 //
 // A canary is a request like a user's, so it is sent only to a node whose health path passes, and
 // at once when it passes again. An engine that was told to rest gets none, and neither does a node
-// under maintenance.
+// under maintenance. A slower probe that failed while the node was away, such as a script that runs
+// each minute, also looks at once then, as often as it must pass.
 //
 // Pure: it never looks itself, and has no clock.
 #pragma once
@@ -69,6 +70,7 @@ class LookTimes {
     Alarm alarm = Alarm::None;
     bool called = false;
     std::optional<Outcome> last;  // what its newest look counted as
+    std::uint32_t rechecks = 0;   // looks ahead of its slots that are left, while they pass
     // Of a canary:
     bool paused = false;       // CanaryHints::paused
     bool hurried = false;      // the next one is beyond kCanariesMax
@@ -126,6 +128,7 @@ class LookTimes {
   bool may_ask(Target& canary, Time now);
   bool awaits_wakefulness(Target& canary, Time now);
   void send_canaries(const std::string& node, bool following, Time now);
+  void recheck_slower_probes(const Target& health, Time now);
   void read_activity_first(const std::string& node, Time now);
   void read_gauges_beside_canary(const std::string& node, const Now& now);
 
