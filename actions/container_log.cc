@@ -34,4 +34,10 @@ io::LogRead ContainerLog::read(const std::string& body, const io::TakeLine& take
           is_full && (newest > since_ || at_newest > known_)};
 }
 
+core::WallTime log_begins(core::WallTime started, core::WallTime finished) {
+  constexpr std::int64_t kEarlierMsMax = 5000;
+  const std::int64_t gap = finished <= started ? started.ms - finished.ms : 2 * kEarlierMsMax;
+  return {std::max<std::int64_t>(0, started.ms - std::min(gap / 2, kEarlierMsMax))};
+}
+
 }  // namespace fettle::actions

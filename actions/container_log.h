@@ -28,4 +28,9 @@ class ContainerLog {
   std::size_t lines_ = kLinesMax;
 };
 
+/// From when the log is that of a container's newest process. A runtime notes `started` only after
+/// the process has begun, so on a busy host the first lines are older. `finished` may be the end of
+/// the process before.
+core::WallTime log_begins(core::WallTime started, core::WallTime finished);
+
 }  // namespace fettle::actions

@@ -139,7 +139,7 @@ class ContainerRuntime final : public Runtime {
   void follow(const std::string& position, Done<io::LogReader> done) override {
     read_.inspect([this, position, done = std::move(done)](const Result<io::Container>& found) {
       if (!found) return done(std::unexpected(found.error()));
-      follow_log(ContainerLog(position, found->started), done);
+      follow_log(ContainerLog(position, log_begins(found->started, found->finished)), done);
     });
   }
 

@@ -33,4 +33,11 @@ TEST(ContainerLog, GivesEachLineOnceAlsoWhereLinesShareAStamp) {
   }
 }
 
+TEST(ContainerLog, BeginsBeforeTheNotedStartButAfterTheProcessBefore) {
+  EXPECT_EQ(log_begins({60'000}, {0}).ms, 55'000);
+  EXPECT_EQ(log_begins({60'000}, {59'000}).ms, 59'500);
+  EXPECT_EQ(log_begins({60'000}, {61'000}).ms, 55'000);
+  EXPECT_EQ(log_begins({0}, {0}).ms, 0);
+}
+
 }  // namespace fettle::actions
