@@ -80,7 +80,8 @@ std::string losses_text(const ordered_json& incident) {
   const ordered_json& lost = incident["lost"];
   if (std::ranges::all_of(lost, [](const ordered_json& count) { return count == 0; })) {
     if (!saves_text(incident).empty()) return "nothing";
-    return "nothing that Fettle saw; it sees only the requests that a load balancer logs to it";
+    return "nothing that Fettle saw; it sees only the requests that pass its gateway, or that a "
+           "load balancer logs to it";
   }
   return cell(lost["failed"]) + (lost["failed"] == 1 ? " request" : " requests") + " failed, " +
          cell(lost["cut"]) + (lost["cut"] == 1 ? " response" : " responses") + " broke off, " +

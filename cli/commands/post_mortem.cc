@@ -205,7 +205,7 @@ int post_mortem(const Common& common, const std::string& id) {
   const auto answer = client.get("/v1/incidents/" + url_part(id));
   if (!answer) return say(answer.error());
   const ordered_json& one = *answer;
-  const std::string whose = cell(one["node"]).empty()
+  const std::string whose = cell(one["node"]) == "-"
                                 ? plain(one["service"])
                                 : plain(one["node"]) + " of " + plain(one["service"]);
   print_line("# Incident " + cell(one["id"]) + ": " + whose + " was " + plain(one["verdict"]));

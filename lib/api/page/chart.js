@@ -112,10 +112,12 @@ function timeAxis(from, until, x) {
   return ticks;
 }
 
-/** @param {import('./traffic_model.js').Mark[]} marks */
+/** Lists the newest marks, and the fault that led to them. @param {import('./traffic_model.js').Mark[]} marks */
 function markList(marks) {
+  const fault = marks.findLast(({ tone }) => tone === 'bad');
+  const listed = marks.filter((one, index) => one === fault || index >= marks.length - MARKS_LISTED);
   return marks.length > 0 && h('ul.legend', { 'aria-label': 'Faults and repairs' },
-    marks.slice(-MARKS_LISTED).map(({ at, tone, text, href }) =>
+    listed.map(({ at, tone, text, href }) =>
       h('li', mark(tone), muted(time(new Date(at).toISOString())), h('a', { href }, text))));
 }
 

@@ -77,6 +77,7 @@ std::map<std::string, std::string> blind_probes(const core::State& state,
 
 std::string subject_of(const std::string& kind) {
   if (kind == "gpu") return "GPUs";
+  if (kind == "exec") return "script probes";
   return kind == "process" ? "processes" : "disks";
 }
 

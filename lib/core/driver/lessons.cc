@@ -5,6 +5,7 @@
 
 #include "core/detect/signals.h"
 #include "core/repair/restarts.h"
+#include "core/state/in_place.h"
 
 namespace fettle::core {
 namespace {
@@ -70,9 +71,11 @@ void about_people(const State& state, const Incident& incident, Lessons& lessons
       " minutes until somebody acknowledged the alert: `escalate` at `route` notifies others");
 }
 
-/// What held Fettle back, each rule once.
-void about_limits(const Incident& incident, Lessons& lessons) {
+/// What held Fettle back, each rule once. An only node always stays in traffic, which delays no
+/// repair.
+void about_limits(const State& state, const Incident& incident, Lessons& lessons) {
   std::set<std::string> told;
+  if (is_only_node(state, incident.node)) told.emplace("last_node");
   for (const TimelineEntry& entry : incident.timeline) {
     if (entry.what != "blocked") continue;
     if (!told.insert(entry.reason.substr(0, entry.reason.find(':'))).second) continue;
@@ -93,7 +96,7 @@ std::vector<std::string> lessons(const State& state, const Incident& incident) {
     about_playbooks(state, incident, found);
   }
   about_users(incident, *service, found);
-  about_limits(incident, found);
+  about_limits(state, incident, found);
   about_people(state, incident, found);
   return found;
 }

@@ -275,12 +275,16 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
 }
 
 /// What users noticed; empty if no request was lost.
-std::string loss_sentence(const Losses& lost) {
+std::string loss_sentence(const State& state, const Incident& incident) {
+  const Losses& lost = incident.lost;
   std::vector<std::string> parts;
   if (lost.failed > 0) parts.push_back(counted(lost.failed, "request") + " failed");
   if (lost.cut > 0) parts.push_back(counted(lost.cut, "response") + " broke off");
   if (lost.late > 0) parts.push_back(counted(lost.late, "response") + " came late");
-  return as_sentence(joined(parts));
+  // The alert's times are those of the newest fault, and the counts those of the whole incident.
+  const bool spans_more = state.level >= kGateOutageWatch && !incident.earlier_faults.empty() &&
+                          !crash_loop(incident) && !parts.empty();
+  return as_sentence((spans_more ? "With the incident's earlier faults, " : "") + joined(parts));
 }
 
 /// Empty if the gateway saved no request in these incidents.
@@ -365,7 +369,7 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
   const Incident& first = *ended.front();
   Parts parts{{Needed, as_sentence(first.ended)},
               {Needed, duration_sentence(state, first)},
-              {Useful, loss_sentence(first.lost)},
+              {Useful, loss_sentence(state, first)},
               {Extra, saves_sentence(ended)}};
   std::size_t others = 0;
   for (const Incident* other : ended | std::views::drop(1)) {
@@ -380,7 +384,7 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
   const bool leads_there =
       state.level >= kGateCauses && is_outage(state, first) && of_node != ended.end();
   const Incident& main = leads_there ? **of_node : first;
-  if (leads_there) parts.push_back({Useful, loss_sentence(main.lost)});
+  if (leads_there) parts.push_back({Useful, loss_sentence(state, main)});
   if (has_untold_cause(main)) parts.push_back({Cause, cause_text(state, main)});
   parts.push_back(more_in(main.id));
   return fit_alert(std::move(parts));

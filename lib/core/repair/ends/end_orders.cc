@@ -8,6 +8,7 @@
 #include "core/health/hangs.h"
 #include "core/health/panic.h"
 #include "core/health/quiet.h"
+#include "core/model/spec/gateway_watch.h"
 #include "core/repair/limits.h"
 #include "core/repair/next/runner_repair.h"
 
@@ -107,10 +108,12 @@ void record_end_result(Applying& ap, const ServiceSpec& service, const std::stri
   ap.watches_changed = true;
   const std::string requests = hung_requests_text(service, name, host, result.count);
   if (result.problem.empty()) {
+    const bool rescues = ap.state.level >= kGateLongStarts && service.traffic.kind == kGatewayKind;
     announce_end(ap, name,
                  {.kind = "node.requests_ended",
                   .value = std::to_string(result.count),
-                  .reason = "ended " + requests + ", so that clients can try again"});
+                  .reason = rescues ? "took back " + requests + ", to repeat or continue them"
+                                    : "ended " + requests + ", so that clients can try again"});
   } else {
     announce_end(ap, name,
                  {.kind = "node.end_requests_failed",
