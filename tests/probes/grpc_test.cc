@@ -204,7 +204,10 @@ TEST_F(Grpc, NoPeerHoldsALookOrTakesMuchOfOurMemory) {
                                                         {"", std::string(4096, '\xff')}}) {
     BadServer server([&](BadServer::Peer& peer, int) {
       if (!peer.say(head)) return;
-      while (peer.say(part)) {
+      // In small writes, a busy machine would reach the probe's timeout before its bound.
+      std::string many;
+      while (many.size() < 65536) many += part;
+      while (peer.say(many)) {
       }
     });
     const Look seen = look(server, "grpc");
