@@ -13,6 +13,7 @@ namespace fettle::fuzz {
 
 std::span<const Target> targets() {
   static constexpr std::array kTargets{
+      Target{"any_responses", run_any_responses},
       Target{"commands", run_commands, command_seeds},
       Target{"completions", run_completions},
       Target{"container_api", run_container_api},
@@ -31,6 +32,7 @@ std::span<const Target> targets() {
       Target{"json_bodies", run_json_bodies},
       Target{"json_spans", run_json_spans},
       Target{"kernel_records", run_kernel_records},
+      Target{"log_lines", run_log_lines},
       Target{"prometheus", run_prometheus},
       Target{"request_logs", run_request_logs},
       Target{"server_files", run_server_files},

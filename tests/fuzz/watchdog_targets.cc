@@ -1,4 +1,5 @@
-// Fuzz targets for an engine's log and slots, and for the commands and bodies of its repair.
+// Fuzz targets for an engine's log, slots and responses, and for the commands and bodies of its
+// repair.
 #include <algorithm>
 #include <array>
 #include <cmath>
@@ -8,9 +9,13 @@
 #include "actions/error_line.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "cli/setup/signs.h"
 #include "core/model/line_pattern.h"
 #include "core/model/template.h"
 #include "core/model/unit_name.h"
+#include "gateway/formats/text_shape.h"
+#include "io/host/log_lines.h"
+#include "probes/canary/own_request.h"
 #include "probes/slots/parse_slots.h"
 #include "spec/json_template.h"
 #include "tests/fuzz/targets.h"
@@ -42,6 +47,44 @@ bool run_engine_logs(std::string_view input) {
   lines.insert(lines.begin(), "INFO: Application startup complete.");
   FETTLE_ASSERT(!actions::error_in_log(lines, true, own).may_be_quoted());
   return !found.line.empty();
+}
+
+bool run_log_lines(std::string_view input) {
+  // Repeated, a short input reaches the bound of a line.
+  constexpr std::size_t kRepeatsFromBytes = 200;
+  std::string log(input);
+  while (input.size() >= kRepeatsFromBytes && log.size() <= io::LineSplitter::kLineBytesMax)
+    log += input;
+  const auto lines_with_cut = [&](std::size_t cut) {
+    std::vector<std::string> lines;
+    const auto take = [&](const std::string& line) { lines.push_back(line); };
+    io::LineSplitter splitter;
+    splitter.add(std::string_view(log).substr(0, cut), take);
+    splitter.finish(std::string_view(log).substr(cut), take);
+    return lines;
+  };
+  const std::vector<std::string> lines = lines_with_cut(0);
+  FETTLE_ASSERT(lines == lines_with_cut(input.size() / 2));
+  for (const std::string& line : lines) {
+    FETTLE_ASSERT(!line.empty() && line.size() <= io::LineSplitter::kLineBytesMax);
+    FETTLE_ASSERT(line.find_first_of("\n\r\x1b") == std::string::npos);
+  }
+  return !lines.empty();
+}
+
+bool run_any_responses(std::string_view input) {
+  constexpr std::size_t kShapedBytes = 512;
+  const std::string_view end = input.substr(input.size() - std::min(input.size(), kShapedBytes));
+  FETTLE_ASSERT(gateway::kind_of_text(input) == gateway::kind_of_text(end));
+  const bool is_finite = probes::why_not_finite(input).empty();
+  FETTLE_ASSERT(!is_finite || input.find_first_of("0123456789") != std::string_view::npos);
+  const spec::Engines& engines = spec::builtin_engines();
+  cli::setup::Answers responses;
+  for (const std::string& path : cli::setup::paths_of_signs(engines))
+    responses[path] = {.status = 200, .body = std::string(input)};
+  const std::string engine = cli::setup::recognise(responses, engines).engine;
+  FETTLE_ASSERT(engine.empty() || engines.contains(engine));
+  return is_finite || !engine.empty();
 }
 
 bool run_slots(std::string_view input) {
