@@ -1,6 +1,6 @@
 # LM Studio has no health path and no counters, and responds to unknown paths with status 200. It logs
 # each request, hence the long interval. It may load a model on demand and evict another, so the canary
-# queries only a loaded one, with one request (docs/engines/lmstudio.md).
+# queries only a loaded one, with one request (docs/guide/engines.md).
 version: 1
 engines:
   - name: lmstudio

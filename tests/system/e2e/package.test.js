@@ -1,4 +1,4 @@
-// The Debian package on a host with a real systemd: installed, configured by the README's files,
+// The Debian package on a host with a real systemd: installed, configured by the manual's files,
 // upgraded, removed, purged. It packs what is built and builds nothing.
 'use strict';
 
@@ -19,10 +19,10 @@ const needsRoot = skipWithoutRoot(__filename);
 const serves = (shown) =>
   shown.ActiveState === 'active' && /^leader, 2 nodes/.test(shown.StatusText);
 
-/** The files that the README tells to write: each begins with its path. */
-function filesOfReadme() {
-  const readme = fs.readFileSync(path.join(ROOT, 'README.md'), 'utf8');
-  const files = [...readme.matchAll(/^```yaml\n# (\/etc\/\S+)\n(.*?)^```$/gms)];
+/** The files that the manual shows for setup: each begins with its path. */
+function filesOfManual() {
+  const page = fs.readFileSync(path.join(ROOT, 'docs/guide/setup.md'), 'utf8');
+  const files = [...page.matchAll(/^```yaml\n# (\/etc\/\S+)\n(.*?)^```$/gms)];
   assert.deepStrictEqual(
     files.map(([, name]) => name),
     ['/etc/fettle/fettled.yaml', '/etc/fettle/conf.d/chat.yaml'],
@@ -65,9 +65,9 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
       assert.match(await host.run('getent', 'group', 'fettle'), /^fettle:/);
     });
 
-    await t.test("with the README's files it starts and answers", async () => {
+    await t.test("with the manual's files it starts and answers", async () => {
       await host.run('mkdir', '-p', '/etc/fettle/conf.d');
-      for (const { name, text } of filesOfReadme()) await host.put(name, text);
+      for (const { name, text } of filesOfManual()) await host.put(name, text);
       // This host has neither HAProxy nor a receiver, and the check says so.
       await assert.rejects(host.run('fettled', '--check'), /exit 1\nthe files are valid, but 2 things/);
       await host.run('systemctl', 'start', 'fettled');
