@@ -36,13 +36,16 @@ test('each line counts once, and skipped lines are reported', { skip: Podman.ski
   const shows = (script, pattern) => eventually(async () => assert.match(await host.run('sh', '-c', `sleep 2; ${script} 2>&1 || true`), pattern), WITHIN_MS);
   await podman.run('run', '--detach', '--name', 'engine', '--network', 'host', '--volume', '/srv:/srv', '--entrypoint', '/srv/engine', IMAGE, '8002');
   await host.run('systemctl', 'start', 'engine');
-  await shows('journalctl -u engine -n 1', /loading/);
+  await shows('journalctl -u engine --all | grep -c loading', /^600/);
   await host.run('systemctl', 'start', 'fettled');
   await shows('cat /srv/got-*', /^(CUDA error 1\n){2}$/);
   await shows('fettle runs | grep -c succeeded', /^2/);
   await host.run('sh', '-ec', 'systemctl stop fettled; echo CUDA error 2 >> /srv/said; sleep 2; systemctl start fettled');
   await shows('cat /srv/got-*', /^(CUDA error 1\nCUDA error 2\n){2}$/);
-  await host.run('sh', '-ec', 'seq 40000 >> /srv/said');
+  // A running fettled would keep up with a runtime that stores the burst slowly.
+  await host.run('sh', '-ec', 'systemctl stop fettled; seq 40000 >> /srv/said');
+  await eventually(async () => assert.match(await podman.run('logs', '--tail', '1', 'engine'), /40000/), WITHIN_MS);
+  await host.run('systemctl', 'start', 'fettled');
   // journald reports its loss with the first line after the interval.
   await shows('echo more >> /srv/said; fettle doctor', /(were skipped[^]*){2}/);
   await host.run('sh', '-ec', 'echo CUDA error 3 >> /srv/said');
