@@ -1,4 +1,4 @@
-// The small files of a data directory, as release 0.5.0 wrote them, still open. fettled ignores
+// The small files of a data directory, as releases wrote them, still open. fettled ignores
 // most of them if it cannot decode them, so no other test would notice a changed format.
 #include <gtest/gtest.h>
 
@@ -6,6 +6,8 @@
 #include "core/state/snapshot_file.h"
 #include "daemon/takeover_announcer.h"
 #include "daemon/work/baseline_file.h"
+#include "daemon/work/leaderless/open_alert_file.h"
+#include "daemon/work/log_positions.h"
 #include "daemon/work/outage_watch.h"
 #include "io/loop/files.h"
 #include "spec/takeover_files.h"
@@ -14,6 +16,7 @@ namespace fettle::daemon::released_files_test {
 namespace {
 
 constexpr const char* kFolder = "tests/releases/b09fa649/host_files";
+constexpr const char* kAddedIn060 = "tests/releases/0.6.0/host_files";
 
 std::string bytes_of(const std::string& path) { return io::read_file(path, 1U << 20U).value(); }
 
@@ -60,6 +63,19 @@ TEST(ReleasedFiles, KnownAndFormerVoters) {
   EXPECT_EQ(known.value().at(0).address.host, "10.78.0.1");
   const auto takeover = decode<Takeover>(bytes_of(spec::FormerClusterFiles(kFolder).voters));
   EXPECT_EQ(takeover.value().former_voters.at(0).address.host, "10.78.0.1");
+}
+
+TEST(ReleasedFiles, LogPositions) {
+  EXPECT_TRUE(LogPositions(kAddedIn060).of("chat-8001 llama.service").contains(" s="));
+}
+
+TEST(ReleasedFiles, OpenAlerts) {
+  io::Loop loop;
+  io::HttpPoster poster(loop);
+  io::MailPoster mail(loop);
+  io::Worker files("files");
+  alerts::Sender sender(loop, {.poster = poster, .mail = mail});
+  EXPECT_TRUE(OpenAlertFile(loop, files, sender, kAddedIn060).take_due(io::Loop::now()));
 }
 
 }  // namespace fettle::daemon::released_files_test

@@ -21,6 +21,8 @@ services:
   - name: watched
     engine: generic
     mode: observe
+    judge_by_work: true
+    probes: [{name: job, kind: http, path: /v1/embeddings, body: {input: a}, contains: data, finite: true}]
     nodes:
       - {name: watched-a, address: "localhost:8002", host: gpu1, restart_command: [/usr/local/bin/restart-engine, "a b"], restart_user: alice}
 playbooks:
@@ -32,6 +34,7 @@ playbooks:
       - {id: wait, action: wait.healthy, timeout: 20s}
       - {id: tell, action: notify.send, input: {receiver: oncall, severity: info, text: "${node.name} is well"}}
   - name: weekly
+    protective: false
     trigger: {schedule: "weekly, sunday 04:00", location: UTC}
     steps: [{id: warm, on: gpu1, action: http.request, input: {url: "http://127.0.0.1:9099/warm", method: POST, body: {node: "${node.name}"}}}]
 rollouts:

@@ -32,7 +32,7 @@ const WRITES = [
   ...['ack', 'resolve'].map((verb) => ['POST', `incidents/1/${verb}`, { reason }]),
   ...['start', 'pause', 'resume', 'abort'].map((verb) => ['POST', `rollouts/embed-v2/${verb}`, { reason, force: false }]),
   ...['start', 'stop'].map((verb) => ['POST', `drills/kill-one/${verb}`, { reason, node: 'embed-a' }]),
-  ['POST', 'restart', { names: ['chat-c'], reason, force: false }],
+  ['POST', 'restart', { names: ['chat-c'], reason, force: false, cut_requests: false }],
   ['POST', 'requests/end', { id: 'none', reason }],
   ['POST', 'accept', { name: 'chat', reason }],
   ['POST', 'freeze', { for: '1h', reason, service: 'chat' }],
@@ -53,7 +53,7 @@ const WRITES = [
   ['POST', 'transfer', { to: 'gpu2' }],
   ['POST', 'spec?dry_run=true&prune=true', { files: [{ name: 'empty.yaml', text: 'version: 1\n' }] }],
   ['POST', 'spec/rollback', { revision: 1, base: 2, prune: true, force: 'restore', reason }],
-  ['POST', 'nodes/chat-b/maintain', { for: '1h', reason }],
+  ['POST', 'nodes/chat-b/maintain', { for: '1h', reason, until_restored: false }],
   // With the keys that 3e0b99c had.
   ['POST', 'nodes/chat-a/isolate', { reason, force: true }],
   ['POST', 'nodes/chat-a/restore', { reason }],

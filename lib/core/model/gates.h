@@ -131,10 +131,11 @@ inline constexpr std::uint32_t kGateHealthEndsWait = 5;
 /// An agent can become a voter, or take over from its only voter.
 inline constexpr std::uint32_t kGateRoleChanges = 5;
 
-// Level 6: it has no release yet.
+// Level 6: release 0.6.0.
 /// The gateway can take its engine's place: `transparent` and `also_listen`.
 inline constexpr std::uint32_t kGateTransparent = 6;
-/// `keep_alive`. Alerts have the usual time of a start, and name a request that was banned.
+/// `keep_alive`. Alerts have the usual time of a start, and name a request that was banned. The
+/// timeline says that the gateway takes a hung node's requests back.
 inline constexpr std::uint32_t kGateLongStarts = 6;
 /// A node's host reports its activity, which holds back restarts of a node that works, and ends a
 /// start that spins (model/activity.h).

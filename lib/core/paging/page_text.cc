@@ -283,6 +283,7 @@ std::string loss_sentence(const State& state, const Incident& incident) {
   if (lost.late > 0) parts.push_back(counted(lost.late, "response") + " came late");
   // The alert's times are those of the newest fault, and the counts those of the whole incident.
   const bool spans_more = state.level >= kGateOutageWatch && !incident.earlier_faults.empty() &&
+                          incident.earlier_faults.front().began < incident.fault_at &&
                           !crash_loop(incident) && !parts.empty();
   return as_sentence((spans_more ? "With the incident's earlier faults, " : "") + joined(parts));
 }

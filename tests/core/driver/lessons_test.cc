@@ -33,6 +33,15 @@ TEST(Lessons, NameAPlaybookThatOnlyWatched) {
   EXPECT_TRUE(any_says(found, "`heal` only watched"));
 }
 
+TEST(Lessons, BlameNoLimitForAnOnlyNodeThatStaysInTraffic) {
+  EngineStory story = units_healthy(unit_spec({"a"}));
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  Incident incident = story.last_incident();
+  incident.timeline.push_back({.what = "blocked", .reason = "last_node: a is the last node"});
+  EXPECT_EQ(any_says(lessons(story.engine.state(), incident), "last_node"),
+            story.engine.state().level < kGateRestartInPlace);
+}
+
 TEST(Lessons, AskForASpareIfUsersLostSomething) {
   EngineStory story = units_healthy(unit_spec({"a", "b"}));
   story.all_say("a", Verdict::Down, Outcome::Refused);

@@ -146,6 +146,11 @@ TEST(EarlierFaults, KeepTheirReasonAndTimesWhenTheIncidentReopens) {
   EXPECT_EQ(now.earlier_faults[0].reason, before.reason);
   EXPECT_EQ(now.earlier_faults[0].began, before.fault_at);
   EXPECT_EQ(now.earlier_faults[0].ended, before.resolved_at);
+  State state = story.engine.state();
+  state.incidents.at(now.id).lost.cut = 1;
+  EXPECT_EQ(
+      resolved_text(state, {now.id}, {}).text.contains("earlier faults, 1 response broke off"),
+      state.level >= kGateOutageWatch);
 }
 
 TEST(EarlierFaults, GiveTheirStartOnlyToTheSameFaultSoonAfter) {

@@ -85,6 +85,16 @@ TEST(EndRequests, OfAnIsolatedNodeOnceItsHangIsProven) {
       Names{"ended 3 requests that waited at a (HAProxy on m1), so that clients can try again"});
 }
 
+TEST(EndRequests, TheGatewayTakesThemBack) {
+  Spec spec = four_nodes();
+  spec.services[0].traffic.kind = kGatewayKind;
+  HungSite site(spec);
+  site.hangs("a");
+  site.polls(70);
+  EXPECT_EQ(site.noted("a", "node.requests_ended").at(0).starts_with("took back 3 requests"),
+            site.engine.state().level >= kGateLongStarts);
+}
+
 TEST(EndRequests, NotWhileTheNodeIsAboutToLeaveTraffic) {
   HungSite site;
   site.acts[kIsolate] = TaskState::Open;
