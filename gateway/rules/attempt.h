@@ -69,9 +69,10 @@ class Attempt final : public ServerEvents {
   bool is_opaque = false;        // its response passes unread, even if it has events
   bool sent = false;
   bool reused = false;                 // its connection has carried another request
-  bool reconnects = false;             // it replaces such an attempt, which the server may have got
   bool paused = false;                 // its response is not read, so that a second attempt can win
   std::shared_ptr<const Fault> fault;  // of its server, if that counts against the request
+  /// It replaces an attempt that began then on a reused connection, which the server may have got.
+  std::optional<Time> replaces_since;
   std::optional<Duration> earlier_lead;  // as Blame::lead() was at its start
   std::string body_hash;                 // with that, if its request has had no token
 

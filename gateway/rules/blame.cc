@@ -63,7 +63,8 @@ const Suspects::Key& Blame::key() {
 
 void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
   if (!fault || fault == attempt.fault || request_.route.is != Route::Is::Inference) return;
-  if (attempt.began > fault->found && !FETTLE_MUTANT(gateway_latecomer_is_blamed)) return;
+  const Time arrived = attempt.replaces_since.value_or(attempt.began);
+  if (arrived > fault->found && !FETTLE_MUTANT(gateway_latecomer_is_blamed)) return;
   const bool is_second = attempt.earlier_lead && std::ranges::count(faults_, fault) == 0;
   const Replay::Part part = is_second ? service_.part_in(fault, attempt) : Replay::Part::Alone;
   if (part == Replay::Part::Bystander) {

@@ -150,11 +150,12 @@ void Exchange::give_up(Attempt& attempt, Cause cause) {
   if (rescue_ && !attempt.held.empty()) rescue_->error = message_of_error(attempt.held);
   if (rescue_ && attempt.status() >= status::kBadRequest) rescue_->status = attempt.status();
   if (cause == Cause::Error && race_.attempts().size() == 1) return pass_error(attempt);
+  const auto replaced = cause == Cause::ClosedIdle ? std::optional(attempt.began) : std::nullopt;
   race_.give_up(attempt, cause);
   state_ = State::Running;
   if (cause == Cause::ClosedIdle || cause == Cause::NoState) {
     start({.server = next});
-    if (!race_.attempts().empty()) race_.attempts().back()->reconnects = cause == Cause::ClosedIdle;
+    if (!race_.attempts().empty()) race_.attempts().back()->replaces_since = replaced;
     return;
   }
   if (!race_.attempts().empty() || close_stream()) return;
@@ -176,7 +177,7 @@ void Exchange::broke(Attempt& attempt, const Break& why) {
   }
   service_.wake();
   if (!attempt.sent) attempt.server->cannot_connect(why);
-  if (!attempt.sent && !(attempt.reconnects && request_.is_repeatable())) {
+  if (!attempt.sent && !(attempt.replaces_since && request_.is_repeatable())) {
     return give_up(attempt, Cause::Unreached);
   }
   note_failure(attempt);

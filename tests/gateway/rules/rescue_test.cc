@@ -262,6 +262,23 @@ TEST(GatewayRescue, AnIdleConnectionThatTheServerClosesIsNoDeathButARefusalAfter
   EXPECT_EQ(fatal.status, 422);
 }
 
+TEST(GatewayRescue, ADeathOnAnIdleConnectionCountsAlsoIfAnotherRequestHasShownIt) {
+  Rig three;
+  three.pass(kSilentFor);
+  three.reuses = true;
+  const Client& fatal = three.ask_at("a", chat("fatal"));
+  three.reuses = false;
+  three.health["a"] = Rig::Health::Refuses;
+  three.ask_at("a", chat("other"));
+  three.time = three.time + (kTick / 2);
+  three.kill("a");
+  const auto second = std::ranges::find_if(
+      three.calls, [](const Call& one) { return one.is_open() && one.body.contains("fatal"); });
+  ASSERT_NE(second, three.calls.end());
+  three.kill(std::string(second->server));
+  EXPECT_EQ(fatal.status, 422);
+}
+
 TEST(GatewayRescue, RequestsOutliveTheRestartOfTheOnlyServer) {
   Rig gateway({"a"});
   const Client& stream = begun(gateway);
