@@ -114,7 +114,7 @@ function timeAxis(from, until, x) {
 
 /** Lists the newest marks, and the fault that led to them. @param {import('./traffic_model.js').Mark[]} marks */
 function markList(marks) {
-  const fault = marks.findLast(({ tone }) => tone === 'bad');
+  const fault = marks.filter(({ tone }) => tone === 'bad').at(-1);
   const listed = marks.filter((one, index) => one === fault || index >= marks.length - MARKS_LISTED);
   return marks.length > 0 && h('ul.legend', { 'aria-label': 'Faults and repairs' },
     listed.map(({ at, tone, text, href }) =>
