@@ -18,7 +18,7 @@ if(FETTLE_SANITIZE STREQUAL "fuzzer")
     gateway/protocol/json_lines.cc gateway/relay/http_reader.cc gateway/relay/http_writer.cc
     actions/error_line.cc actions/evidence_text.cc probes/host/kernel_record.cc probes/slots/parse_slots.cc
     directors/files/roster_containers.cc lib/spec/edit/yaml_edit.cc lib/io/host/drm_usage.cc
-    cli/setup/signs.cc lib/io/host/log_lines.cc probes/canary/own_request.cc
+    cli/setup/signs.cc lib/io/host/log_lines.cc probes/canary/own_request.cc actions/container_log.cc
     probes/completion.cc probes/counters.cc probes/engine_json.cc)
   list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
   file(GLOB formats CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gateway/formats/*.cc)

@@ -17,6 +17,7 @@ std::span<const Target> targets() {
       Target{"commands", run_commands, command_seeds},
       Target{"completions", run_completions},
       Target{"container_api", run_container_api},
+      Target{"container_logs", run_container_logs},
       Target{"drm_usage", run_drm_usage},
       Target{"engine_logs", run_engine_logs},
       Target{"expressions", run_expressions},
@@ -43,6 +44,7 @@ std::span<const Target> targets() {
       Target{"templates", run_templates},
       Target{"time_zones", run_time_zones},
       Target{"unit_names", run_unit_names},
+      Target{"up_files", run_up_files},
       Target{"urls", run_urls},
       Target{"xids", run_xids},
   };

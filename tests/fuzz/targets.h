@@ -75,6 +75,8 @@ bool run_xids(std::string_view input);
 // watchdog_targets.cc
 bool run_engine_logs(std::string_view input);
 bool run_log_lines(std::string_view input);
+bool run_container_logs(std::string_view input);
+bool run_up_files(std::string_view input);
 bool run_any_responses(std::string_view input);
 bool run_slots(std::string_view input);
 bool run_json_bodies(std::string_view input);

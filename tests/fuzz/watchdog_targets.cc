@@ -1,11 +1,12 @@
-// Fuzz targets for an engine's log, slots and responses, and for the commands and bodies of its
-// repair.
+// Fuzz targets for an engine's log, slots and responses, and for the files, commands and bodies of
+// its repair.
 #include <algorithm>
 #include <array>
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <ranges>
 
+#include "actions/container_log.h"
 #include "actions/error_line.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -13,11 +14,14 @@
 #include "core/model/line_pattern.h"
 #include "core/model/template.h"
 #include "core/model/unit_name.h"
+#include "core/state/state.h"
 #include "gateway/formats/text_shape.h"
 #include "io/host/log_lines.h"
 #include "probes/canary/own_request.h"
 #include "probes/slots/parse_slots.h"
 #include "spec/json_template.h"
+#include "spec/parse.h"
+#include "spec/up_service.h"
 #include "tests/fuzz/targets.h"
 
 namespace fettle::fuzz {
@@ -70,6 +74,42 @@ bool run_log_lines(std::string_view input) {
     FETTLE_ASSERT(line.find_first_of("\n\r\x1b") == std::string::npos);
   }
   return !lines.empty();
+}
+
+bool run_container_logs(std::string_view input) {
+  constexpr core::WallTime kStarted{7400};
+  std::vector<core::WallTime> times;
+  const io::LogRead read =
+      actions::ContainerLog("", kStarted)
+          .read(std::string(input), [&](core::WallTime at, const std::string& line) {
+            FETTLE_ASSERT(line.find_first_of("\n\r\x1b") == std::string::npos);
+            times.push_back(at);
+          });
+  const actions::ContainerLog next(read.position, kStarted);
+  FETTLE_ASSERT(next.since() >= kStarted);
+  for (const core::WallTime at : times) FETTLE_ASSERT(at <= next.since());
+  return !times.empty();
+}
+
+bool run_up_files(std::string_view input) {
+  const std::string generated = std::string(spec::kUpHeading) + R"(
+version: 2
+receivers: [{name: oncall, kind: webhook, url_secret: receiver}]
+services:
+  - name: inference
+    engine: llamacpp
+    traffic: {kind: gateway, listen: "127.0.0.1:8080"}
+    probes: [{name: canary, model: any}]
+    nodes: [{name: engine, address: "127.0.0.1:1", host: here, unit: ")" +
+                                std::string(core::kUpUnit) + "\"}]\n";
+  const spec::Parsed parsed =
+      spec::parse({{"a.yaml", generated}, {"a.yaml", std::string(input)}}, spec::Strictness::Apply);
+  FETTLE_ASSERT(parsed.spec.has_value() == parsed.diagnostics.empty());
+  if (!parsed.spec) return false;
+  const core::ServiceSpec* service = core::find_service(*parsed.spec, "inference");
+  FETTLE_ASSERT(service != nullptr && service->nodes.size() == 1);
+  FETTLE_ASSERT(service->nodes.front().name == "engine" && service->traffic.kind == "gateway");
+  return true;
 }
 
 bool run_any_responses(std::string_view input) {
