@@ -267,7 +267,8 @@ void LookTimes::finished(const Target& finished, const Judgement& judgement, con
 void LookTimes::recheck_slower_probes(const Target& health, Time now) {
   for (auto& [key, target] : of_node(health.node)) {
     const bool takes_no_turns = target.spec.from == From::Each || target.spec.from == From::Host;
-    const bool has_failed = target.last && !is_fine(*target.last);
+    const bool has_failed =
+        target.last && (!is_fine(*target.last) || *target.last == Outcome::Warned);
     if (!takes_no_turns || !has_failed || target.interval <= health.interval) continue;
     target.rechecks = target.spec.rise;
     target.again = target.in_flight;

@@ -77,17 +77,22 @@ TEST_F(CanaryAtAnEngineThatMaySleep, WaitsForTheEnginesResponseBeyondItsOwnNextS
   EXPECT_EQ(looks["canary"]["a"], 1);
 }
 
-using SlowScript = BehindADirector;
+struct SlowScript : BehindADirector, ::testing::WithParamInterface<Outcome> {};
 
-TEST_F(SlowScript, ThatHasFailedLooksAsOftenAsItMustPassOnceTheNodeIsBack) {
+INSTANTIATE_TEST_SUITE_P(ExitCodes, SlowScript,
+                         ::testing::Values(Outcome::Warned, Outcome::BadBody));
+
+TEST_P(SlowScript, ThatHasFailedLooksAsOftenAsItMustPassOnceTheNodeIsBack) {
   Watch watch{.node = "a", .probes = {probe("live", From::Each), probe("own", From::Host)}};
   watch.probes[0].fault_class = FaultClass::Service;
   watch.probes[0].affects = Affects::Down;
   watch.probes[1].interval = std::chrono::hours(1);
   watch.probes[1].rise = 3;
   times.watch({watch}, now);
-  for (const auto& [target, late] : times.begin(now).begin)
-    times.finished(*target, {.counted = Outcome::Refused}, now);
+  for (const auto& [target, late] : times.begin(now).begin) {
+    const bool is_script = target->spec.from == From::Host;
+    times.finished(*target, {.counted = is_script ? GetParam() : Outcome::Refused}, now);
+  }
   live(seconds(10));
   EXPECT_EQ(looks["own"]["a"], 3);
 }
