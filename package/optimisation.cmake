@@ -7,6 +7,7 @@ endif()
 set(lightly -O1 "SHELL:-mllvm -inline-threshold=0 -mllvm -inlinehint-threshold=0")
 
 # fettle_optimise(NAME OPTIONS TARGET ...): with headers that are precompiled with the same options.
+# Clang 22 rejects those of another level of optimisation.
 function(fettle_optimise name options)
   fettle_precompile(fettle_${name}_headers <filesystem> <nlohmann/json.hpp> OURS ${FETTLE_STATE_HEADERS})
   target_compile_options(fettle_${name}_headers PRIVATE ${options})
@@ -19,11 +20,9 @@ endfunction()
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # The gateway's libraries keep -O2, because users' requests pass through them. Nothing in it or in the
   # daemon gets -O0, because the linker takes the first copy of a template for the whole program.
-  foreach(target fettled fettle-gateway fettle_actions fettle_alerts fettle_api fettle_core fettle_daemon
-          fettle_directors fettle_group fettle_io fettle_manual fettle_migration fettle_probes fettle_raft
-          fettle_spec fettle_spec_edit fettle_store)
-    target_compile_options(${target} PRIVATE ${lightly})
-  endforeach()
+  fettle_optimise(daemon "${lightly}" fettled fettle-gateway fettle_actions fettle_alerts fettle_api fettle_core
+    fettle_daemon fettle_directors fettle_group fettle_io fettle_manual fettle_migration fettle_probes fettle_raft
+    fettle_spec fettle_spec_edit fettle_store)
   # The CLI mostly waits for the daemon. FORTIFY_SOURCE needs optimisation.
   fettle_optimise(cli "-O0;-U_FORTIFY_SOURCE" fettle fettle_cli fettle_proposal fettle_setup fettle_up fettle_up_rules)
 elseif(CMAKE_BUILD_TYPE STREQUAL "Debug" AND BUILD_TESTING)
