@@ -5,6 +5,7 @@
 
 #include "core/detect/signals.h"
 #include "core/repair/restarts.h"
+#include "core/state/hold.h"
 #include "core/state/in_place.h"
 
 namespace fettle::core {
@@ -75,7 +76,7 @@ void about_people(const State& state, const Incident& incident, Lessons& lessons
 /// repair.
 void about_limits(const State& state, const Incident& incident, Lessons& lessons) {
   std::set<std::string> told;
-  if (is_only_node(state, incident.node)) told.emplace("last_node");
+  if (is_only_node(state, incident.node)) told.insert(to_string(Rule::LastNode));
   for (const TimelineEntry& entry : incident.timeline) {
     if (entry.what != "blocked") continue;
     if (!told.insert(entry.reason.substr(0, entry.reason.find(':'))).second) continue;

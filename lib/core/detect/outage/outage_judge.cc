@@ -140,8 +140,12 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
 
 /// Requests that wait for a node count a minute after the time that is usual for that.
 void OutageJudge::take_queue(const DirectorWatch& watch, const DirectorLook& look, Time at) {
-  const bool was_empty = std::exchange(queued_, static_cast<std::int64_t>(look.waiting)) == 0;
-  (was_empty ? queued_since_ : released_at_) = at;
+  if (queued_ == 0) {
+    queued_since_ = at;
+  } else {
+    released_at_ = at;
+  }
+  queued_ = static_cast<std::int64_t>(look.waiting);
   const std::optional<Duration> usual = watch.gateway.usual_hold();
   if (usual && at - queued_since_ < *usual + (RecentCount::kWindow - kTimeToRepair))
     queue_usual_until_ = at;
