@@ -30,7 +30,8 @@ class ContainerLog {
 
 /// From when the log is that of a container's newest process. A runtime notes `started` only after
 /// the process has begun, so on a busy host the first lines are older. `finished` may be the end of
-/// the process before.
+/// the process before. Alerts do not quote by this estimate: after a start that has failed, it can
+/// reach back into lines of the process before, which may hold users' text.
 core::WallTime log_begins(core::WallTime started, core::WallTime finished);
 
 }  // namespace fettle::actions
