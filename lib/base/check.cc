@@ -30,7 +30,10 @@ std::uint64_t& seed_of_words() {
 }
 }  // namespace
 
-bool mutant_enabled(const char* name) { return enabled_mutant() == name; }
+bool mutant_enabled(const char* name) {
+  const std::string& enabled = enabled_mutant();
+  return !enabled.empty() && enabled == name;
+}
 
 void enable_mutant(const char* name) { enabled_mutant() = name; }
 
