@@ -74,7 +74,9 @@ void take_attempt(gateway::Answer& answer, gateway::Framing framing, std::string
     FETTLE_ASSERT(gateway::event_length(framing, stream, length - 1) == length);
     stream.remove_prefix(length);
     std::string out;
-    const bool is_error = answer.take(event, out) == gateway::EventIs::Error;
+    const gateway::EventIs is = answer.take(event, out);
+    // The end of an aborted stream is withheld like an error, so that the response can go on.
+    const bool is_error = is == gateway::EventIs::Error || is == gateway::EventIs::Aborted;
     FETTLE_ASSERT(!is_error || out.empty());
     const bool overtakes = answer.hold() == gateway::Hold::Opening && out == event;  // a comment
     if (is_error || !is_first || overtakes) continue;
@@ -90,7 +92,12 @@ void take_attempt(gateway::Answer& answer, gateway::Framing framing, std::string
 void classify_error(std::string_view error) {
   using gateway::Failure;
   FETTLE_ASSERT(error.empty() || gateway::failure_of(200, error) != Failure::None);
-  FETTLE_ASSERT(gateway::failure_of(400, error) == Failure::Request);
+  // Only a message that begins as a server's report of a lost child process overrules a 400.
+  const bool may_report_loss = error.starts_with("proxy error: ") ||
+                               error.contains(R"("do embedding request: )") ||
+                               error.contains(R"("health resp: )");
+  const Failure of_request = gateway::failure_of(400, error);
+  FETTLE_ASSERT(of_request == Failure::Request || (of_request == Failure::Died && may_report_loss));
   const Failure of_server = gateway::failure_of(500, error);
   FETTLE_ASSERT(of_server != Failure::None && of_server != Failure::Request);
 }
