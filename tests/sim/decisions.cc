@@ -143,7 +143,11 @@ void Decisions::began(Index index, const core::State& state, const core::Run& ru
   RunFacts& facts = runs_.at(run.id);
   const auto* isolate = std::get_if<core::command::Isolate>(&entry->command);
   const auto* retry = std::get_if<core::command::Retry>(&entry->command);
-  facts.by_person = isolate != nullptr || retry != nullptr ||
+  // `fettle apply --force restore` orders the return of the nodes that leave the spec.
+  const auto* apply = std::get_if<core::command::ApplySpec>(&entry->command);
+  const bool sees_off = apply != nullptr && apply->removal == core::command::Removal::Restore &&
+                        run.playbook == "operator-restore";
+  facts.by_person = isolate != nullptr || retry != nullptr || sees_off ||
                     std::holds_alternative<core::command::Restore>(entry->command);
   facts.forced =
       retry != nullptr ? runs_.at(retry->run).forced : isolate != nullptr && isolate->force;
