@@ -99,7 +99,7 @@ services:
   - name: inference
     engine: llamacpp
     traffic: {kind: gateway, listen: "127.0.0.1:8080"}
-    probes: [{name: canary, model: any}]
+    probes: [{name: canary, fall: 2}]
     nodes: [{name: engine, address: "127.0.0.1:1", host: here, unit: ")" +
                                 std::string(core::kUpUnit) + "\"}]\n";
   const spec::Parsed parsed =
