@@ -80,6 +80,8 @@ void SavedList::write() {
 
 Status SavedList::save_now() {
   const std::string wanted = text();
+  // The next process starts from this file, which somebody may have removed since the last save.
+  saved_ = io::read_file(path_, kListBytesMax).value_or("");
   if (wanted != saved_) FETTLE_CHECK(io::write_file_atomic(path_, wanted, kListMode));
   saved_ = wanted;
   return {};

@@ -59,6 +59,12 @@ describe('an upgrade', { concurrency: 4 }, () => {
 
   const olderHasEnded = (site) => soon(async () => assert.strictEqual((await site.identity()).older_runs, false));
 
+  story('keeps the services whose saved list was removed', {}, async (site) => {
+    await soon(() => fs.rmSync(site.stateFile));
+    await upgrade(site);
+    await site.serves();
+  });
+
   story('cuts no stream, also twice in a row, and the older processes end', {}, async (site) => {
     const streams = [];
     for (let i = 0; i < 2; i += 1) {
