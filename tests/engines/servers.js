@@ -111,6 +111,9 @@ class EngineServer {
 
   /** Starts the process and waits until its health path passes. */
   async start() {
+    // A killed server may hold its port for a moment after its shell has ended.
+    const isRefused = () => this.ask(this.healthPath).then(() => false, (error) => error.code === 'ECONNREFUSED');
+    if (this.supervisor) await this.until(`server ${this.name} has closed its port`, isRefused);
     this.spawn();
     const where = { port: this.port, path: this.healthPath };
     await untilAnswers(this.place.bus, `server ${this.name} responds`, this.startMs, where);
