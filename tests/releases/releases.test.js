@@ -17,7 +17,8 @@ const survey = require('./survey.js');
 const LIMIT = { timeout: 180000 };
 const RECOVERY_GAP = 1000000;
 /** qemu-user lacks NETLINK_SOCK_DIAG, by which fettled finds the processes of a node without a unit. */
-const UNSEEN_METRICS = process.env.QEMU_LD_PREFIX ? ['fettle_node_cpu_cores{node}', 'fettle_node_resident_bytes{node}'] : [];
+const UNSEEN_METRICS = process.env.QEMU_LD_PREFIX ? ['fettle_node_cpu_cores{node}', 'fettle_node_resident_bytes{node}',
+  'fettle_disk_free_bytes{mount}', 'fettle_disk_free_bytes{node}', 'fettle_disk_free_inodes{mount}', 'fettle_disk_free_inodes{node}'] : [];
 
 /** The recorded state is there, its token is accepted, and a repair that the release began is finished. */
 async function assertGoesOn(site, release, recorded) {
