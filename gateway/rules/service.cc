@@ -198,7 +198,9 @@ void Service::serve_queue() {
   std::unordered_set<const Exchange*> seen;
   std::erase_if(queue_,
                 [&](const auto& one) { return !one->is_queued() || !seen.insert(&*one).second; });
-  std::ranges::stable_sort(queue_, {}, &Exchange::place_in_queue);
+  // This runs for each new request, which usually belongs at the end.
+  if (!std::ranges::is_sorted(queue_, {}, &Exchange::place_in_queue))
+    std::ranges::stable_sort(queue_, {}, &Exchange::place_in_queue);
   serving_queue_ = true;
   std::size_t behind = queue_.size();
   for (const auto& exchange : std::vector(queue_))
