@@ -40,16 +40,26 @@ async function untilRequestsAreCounted(site, release) {
 const releases = fs.readdirSync(__dirname, { withFileTypes: true }).filter((entry) => entry.isDirectory());
 assert.ok(releases.length > 0, 'no release is recorded');
 
+/** `ask`, but only the first call runs it. What today's programs offer is the same for each release. */
+function once(ask) {
+  let answer;
+  return (...args) => (answer ??= ask(...args));
+}
+const commands = once(survey.commands);
+const specKeys = once(survey.specKeys);
+const memberKeys = once(async (scene) =>
+  [...await survey.memberKeys(scene), ...await survey.acceptedMemberKeys(scene, ['node_name'])]);
+
 for (const { name } of releases) {
   const release = path.join(__dirname, name);
 
   test(`${name}: its commands and flags are there`, LIMIT, async () =>
-    assertListKept(release, 'commands', await survey.commands()));
+    assertListKept(release, 'commands', await commands()));
 
   test(`${name}: the keys of its spec and of its member file are there`, LIMIT, () =>
     Scene.play(async (scene) => {
-      assertListKept(release, 'spec_keys', await survey.specKeys());
-      assertListKept(release, 'member_keys', [...await survey.memberKeys(scene), ...await survey.acceptedMemberKeys(scene, ['node_name'])]);
+      assertListKept(release, 'spec_keys', await specKeys());
+      assertListKept(release, 'member_keys', await memberKeys(scene));
     }));
 
   test(`${name}: its example files are valid`, LIMIT, async () =>
