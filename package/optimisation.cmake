@@ -17,6 +17,24 @@ function(fettle_optimise name options)
   endforeach()
 endfunction()
 
+# fettle_share_test_code(): the inline functions and templates of the tests' precompiled headers are
+# compiled once, into the object of empty.cc, and each test program links that. These programs also get
+# no line tables for their own files. Both together save about a quarter of their build.
+function(fettle_share_test_code)
+  get_property(programs GLOBAL PROPERTY FETTLE_TEST_PROGRAMS)
+  target_compile_options(fettle_test_headers PRIVATE -g0 -fpch-codegen -ffunction-sections -fdata-sections
+    "SHELL:-Xclang -building-pch-with-obj")
+  set(code $<FILTER:$<TARGET_OBJECTS:fettle_test_headers>,INCLUDE,empty.cc.o>)
+  foreach(program IN LISTS programs)
+    get_target_property(has_own_headers ${program} DISABLE_PRECOMPILE_HEADERS)
+    if(NOT has_own_headers)
+      target_compile_options(${program} PRIVATE -g0)
+      # The unused functions of that object may call libraries that the program does not link.
+      target_link_libraries(${program} PRIVATE ${code} -Wl,--gc-sections)
+    endif()
+  endforeach()
+endfunction()
+
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
   # The gateway's libraries keep -O2, because users' requests pass through them. Nothing in it or in the
   # daemon gets -O0, because the linker takes the first copy of a template for the whole program.
@@ -32,4 +50,7 @@ elseif(CMAKE_BUILD_TYPE STREQUAL "Debug" AND BUILD_TESTING)
     target_link_options(${program} PRIVATE
       LINKER:--whole-archive,$<TARGET_FILE:fettle_core>,--no-whole-archive)
   endforeach()
+  if(NOT FETTLE_SANITIZE)
+    fettle_share_test_code()
+  endif()
 endif()

@@ -24,7 +24,7 @@ const ENTER = `ip link set lo up && mount -t tmpfs -o mode=755 none /run &&
   mount -t tmpfs -o mode=755 none /var/lib && "$@"`;
 if (!OPTIONS.skip && process.argv[2] !== 'inside') {
   const own = ['--net', '--mount', '--pid', '--mount-proc', '--kill-child', 'sh', '-c', ENTER, 'sh'];
-  const command = ['--pdeathsig', 'KILL', 'unshare', ...own, process.execPath, __filename, 'inside'];
+  const command = ['--pdeathsig', 'KILL', 'unshare', ...own, process.execPath, ...process.execArgv, __filename, 'inside'];
   process.exit(spawnSync('setpriv', command, { stdio: 'inherit' }).status ?? 1);
 }
 
