@@ -17,11 +17,15 @@ const LOOK_MS = 50;
 const REACTION_MS = 200;
 // A node that answered a request after its first failed look counts as busy for so long.
 const BUSY_MS = 5000;
+// A diverted node gets 5 s to work off its queue. Requests then try it again, which takes a look at the
+// load balancer and a reload.
+const DIVERSION_MS = 5000 + 1500;
 
 const round = (milliseconds) => Math.round(milliseconds * 10) / 10;
 
 /** SIGSTOP: detected within interval + timeout × fall + 200 ms, out, back after SIGCONT. On a slow
- * machine the server may have been taken for busy when it was stopped: then it takes 5 s more. */
+ * machine the server may have been taken for busy when it was stopped: then it takes 5 s more.
+ * If a diversion comes first, it must meet that bound, and the verdict follows within DIVERSION_MS. */
 async function hang(trial, result, why) {
   const { balancer, bus, events, watch, timeline } = trial;
   const bound = LIVE.interval_ms + LIVE.timeout_ms * LIVE.fall + BUSY_MS + REACTION_MS;
@@ -40,8 +44,11 @@ async function hang(trial, result, why) {
     detected_ms: round(down.arrived - stopped),
     isolated_ms: round(maint.at - stopped),
   };
-  if (result.hang.detected_ms > bound) {
-    why.push(`the hang was seen after ${result.hang.detected_ms} ms, the bound is ${bound} ms`);
+  const diverted = events.first('node.diverted', { node: HUNG }, stopped);
+  const divertedMs = diverted ? round(diverted.arrived - stopped) : Infinity;
+  const latest = divertedMs <= bound ? Math.max(bound, divertedMs + DIVERSION_MS) : bound;
+  if (result.hang.detected_ms > latest) {
+    why.push(`the hang was seen after ${result.hang.detected_ms} ms, the bound is ${latest} ms`);
   }
   trial.signalServer(HUNG, 'SIGCONT');
   await bus.until(`${HUNG} is in service again`, FACT_MS, () =>
