@@ -43,6 +43,7 @@ test('streams outlast a start of four minutes', { skip: unavailable('llamacpp') 
   await site.balancer.start();
   await site.startFettle();
   await site.balancer.untilStates('a:ready');
+  await site.until('nodes a', ({ verdict }) => verdict === 'healthy'); // requests wait long only for a node that has passed its probes
   const nginx = nginxConfig(scene.folder, await freePort(), [{ port: site.port }], { main: ['user root;'] });
   await startNginx(scene.processes, { ...nginx, text: nginx.text.replace(/^ *proxy_(?!pass|temp).*\n/gm, '') });
   const texts = (await askAll(nginx.port)).slice(0, 3);

@@ -48,7 +48,7 @@ test("llama.cpp's web UI chats through a kill", { skip: unavailable('llamacpp'),
   process.kill(killed, 'SIGKILL');
   await eventually(async () => assert.strictEqual(await wholeResponses(), 1, await shown()), WITHIN_MS);
   assert.notStrictEqual(server.pid, killed);
-  assert.match(await user.fettle(0, ['requests']), /saved/, 'the kill came too late');
+  await eventually(async () => assert.match(await user.fettle(0, ['requests']), /saved/, 'the kill came too late'), WITHIN_MS);
 
   await send();
   await eventually(async () => assert.strictEqual(await wholeResponses(), 2, await shown()), WITHIN_MS);
