@@ -120,6 +120,10 @@ class Director {
   /// called on each change, and never while the runtime does not respond.
   virtual void follow(const ServerContainers& /*containers*/) {}
 
+  /// A passive check may still keep requests from a server that has recovered. The next survey
+  /// makes the load balancer forget what that check has found.
+  virtual void forget_failures() {}
+
   /// For `fettle release`: undoes what Fettle has changed beside states and weights. `logs`: also
   /// turns the request log off. The result has a sentence for each thing that an operator should
   /// know. Only a kind that has `withdraws()` calls `done`.

@@ -158,8 +158,13 @@ class Nginx final : public FileBalancer {
     return unresolved_server(error, listing);
   }
 
+  /// After `max_fails`, nginx sends a server nothing for `fail_timeout`, even if it has no other.
+  /// Only a reload ends that sooner.
+  void forget_failures() override { forgetting_is_due_ = true; }
+
   /// Somebody may have edited the file without a reload while fettled was not running.
   bool is_stale(const Listing& /*listing*/, bool first) override {
+    if (forgetting_is_due_.exchange(false)) return true;
     if (!first || !reload_.empty()) return false;
     const auto master = running_master(io::Loop::now() + kTrialMax);
     return master && std::ranges::any_of(active_among(workers_of(master->pid)),
@@ -349,6 +354,7 @@ class Nginx final : public FileBalancer {
   RunningRequests running_;
   RequestLogReader log_;  // the loop's
   std::atomic<bool> may_keep_{true};
+  std::atomic<bool> forgetting_is_due_{false};
 };
 
 }  // namespace

@@ -8,6 +8,27 @@
 #include "daemon/common/log.h"
 
 namespace fettle::daemon {
+namespace {
+
+/// Some nodes are out of traffic, all the others were bad, and now one of those has recovered.
+/// `servers`: by node, as the load balancer last showed them.
+bool ends_outage(const std::map<std::string, core::ServerView>& servers,
+                 const core::DirectorWatch& before, const core::DirectorWatch& now) {
+  bool some_are_out = false;
+  bool one_recovered = false;
+  for (const auto& [node, server] : servers) {
+    if (server.admin != core::ServerAdmin::Ready) {
+      some_are_out = true;
+    } else if (!before.bad.contains(node)) {
+      return false;
+    } else if (!now.bad.contains(node)) {
+      one_recovered = true;
+    }
+  }
+  return some_are_out && one_recovered;
+}
+
+}  // namespace
 
 DirectorWatcher::DirectorWatcher(directors::DirectorContext context, Watches watches, Report report)
     : context_(context),
@@ -146,6 +167,10 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
       diverted[directors::director_key(watch.kind, watch.options)].insert(server->second);
     }
     if (watch.diverted != watched.watch.diverted) hasten(watched);
+    if (ends_outage(watched.reported, watched.watch, watch)) {
+      watched.director->forget_failures();
+      hasten(watched);
+    }
     watched.watch = std::move(watch);
     wanted.emplace(service, std::move(watched));
   }

@@ -1,6 +1,6 @@
 // FileBalancer: a load balancer whose state is one file. A kind supplies the file's format, how a
 // change takes effect, and its request log; make_file_director() does the rest. All calls but
-// read_line() run on the file's own thread, and may block.
+// read_line() and forget_failures() run on the file's own thread, and may block.
 #pragma once
 
 #include <cstdint>
@@ -79,6 +79,8 @@ class FileBalancer {
   /// True: activate() is due although no change of the file was seen. `first`: this daemon has not
   /// seen the file before.
   virtual bool is_stale(const Listing& /*listing*/, bool /*first*/) { return false; }
+  /// See Director::forget_failures(). It runs on the loop.
+  virtual void forget_failures() {}
   /// Adds what the running load balancer shows. It fails if the file is not in force, and with
   /// Unreachable only if the load balancer is not running.
   virtual Status observe(const Listing& listing, bool requests, Observation& seen,

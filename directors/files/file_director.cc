@@ -106,6 +106,8 @@ class FileDirector final : public Director {
     queue_->submit(std::move(job));
   }
 
+  void forget_failures() override { balancer_->forget_failures(); }
+
   void leave() override {
     if (!allowed_ || only_reads_ || !withdraws()) return;
     auto done = std::make_shared<std::promise<void>>();

@@ -27,6 +27,18 @@ describe('load balancers', { concurrency: 4 }, () => {
       await eventually(async () => assert.match(await doctor(), /could not isolate[^]*misspelled/));
     }));
 
+  it('the last node in traffic gets requests as soon as it is healthy, despite nginx\'s `fail_timeout`', () =>
+    Scene.play(async (scene) => {
+      const site = await BalancerSite.start(scene, { balancer: nginx });
+      edit(site.balancer.file, (text) => text.replaceAll('fail_timeout=5s', 'fail_timeout=1h'));
+      for (const node of [site.b, site.c]) await site.fettle('isolate', node.name, '--force');
+      site.a.stop();
+      await site.until(`nodes ${site.a.name}`, ({ verdict, admin }) => verdict === 'down' && admin === 'in_service');
+      await assert.rejects(site.sample());
+      await site.a.start();
+      await site.untilReaches('a');
+    }));
+
   it('doctor lists what is not known behind a gateway', () =>
     Scene.play(async (scene) => {
       const site = await BalancerSite.start(scene, { balancer: gateway });
