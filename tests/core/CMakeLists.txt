@@ -53,10 +53,17 @@ set_property(TEST core_stories_test APPEND PROPERTY LABELS slow)
 add_test(NAME engine_stories_recorded COMMAND core_stories_test --gtest_brief=1
   --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level6/stories.txt)
 set(recorded engine_stories_recorded)
+# At earlier levels, ./dev test compares every decision with the recording. It leaves the check of other
+# wordings to the slow tests: that check triples the time, and only the newest level gets new rules.
 foreach(level 1 2 3 4 5)
-  add_test(NAME engine_stories_level_${level} COMMAND core_stories_test --gtest_brief=1
+  set(stories_of_level core_stories_test --gtest_brief=1
     --level ${level} --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level${level}/stories.txt)
+  add_test(NAME engine_stories_level_${level} COMMAND ${stories_of_level} --reword no)
   list(APPEND recorded engine_stories_level_${level})
+  if(level GREATER 1) # level 1 hashes its sentences
+    add_test(NAME engine_stories_reworded_${level} COMMAND ${stories_of_level})
+    set_tests_properties(engine_stories_reworded_${level} PROPERTIES LABELS "sim;slow" TIMEOUT 1800)
+  endif()
 endforeach()
 set_tests_properties(${recorded} PROPERTIES LABELS sim TIMEOUT 1800)
 # The longest tests start first, so that no core is idle at the end.

@@ -4,6 +4,7 @@
 //                    the wording of its sentences is (rewording.h)
 //   --rewrite FILE   records them anew
 //   --level N        tells the stories that FILE has at this older level
+//   --reword no      leaves out the check of other wordings
 // A FILE beside a file `released` is frozen: it is never rewritten, and lacks newer stories.
 // Every rule has a story, so no rule can come to decide otherwise without a change of that file.
 // Members of one engine level must decide alike: after a release such a change needs a new level.
@@ -62,9 +63,9 @@ std::string orders(const Engine& engine) {
   return bytes;
 }
 
-void record_into(Stories& stories) {
-  EngineStory::before_entry = [](Index index, const LogEntry& entry, const Engine& engine) {
-    if (index.value % kWritesSkipped <= kEachUpTo) twins().before(index, entry, engine);
+void record_into(Stories& stories, bool reword) {
+  EngineStory::before_entry = [reword](Index index, const LogEntry& entry, const Engine& engine) {
+    if (reword && index.value % kWritesSkipped <= kEachUpTo) twins().before(index, entry, engine);
   };
   EngineStory::after_entry = [&stories](const LogEntry& entry, const Engine& engine) {
     twins().after(engine);
@@ -131,10 +132,11 @@ int main(int argc, char** argv) {
   using fettle::core::EngineStory;
   testing::InitGoogleTest(&argc, argv);
   std::string recorded, rewritten;
+  bool reword = true;
   for (int i = 1; i < argc; i += 2) {
     const std::string_view word = argv[i];
-    const bool known =
-        word == "--mutant" || word == "--recorded" || word == "--rewrite" || word == "--level";
+    const bool known = word == "--mutant" || word == "--recorded" || word == "--rewrite" ||
+                       word == "--level" || word == "--reword";
     if (i + 1 == argc || !known) {
       std::cerr << "unknown argument " << word << "\n";
       return 2;
@@ -142,6 +144,7 @@ int main(int argc, char** argv) {
     if (word == "--mutant") fettle::enable_mutant(argv[i + 1]);
     if (word == "--recorded") recorded = argv[i + 1];
     if (word == "--rewrite") rewritten = argv[i + 1];
+    if (word == "--reword") reword = std::string_view(argv[i + 1]) != "no";
     if (word == "--level") EngineStory::level = static_cast<std::uint32_t>(std::stoul(argv[i + 1]));
   }
   if (!rewritten.empty() && recording::is_released(rewritten)) {
@@ -152,7 +155,7 @@ int main(int argc, char** argv) {
     GTEST_FLAG_SET(filter, recording::names_in(recorded));
   }
   recording::Stories stories;
-  if (!recorded.empty() || !rewritten.empty()) recording::record_into(stories);
+  if (!recorded.empty() || !rewritten.empty()) recording::record_into(stories, reword);
   bool good = RUN_ALL_TESTS() == 0;
   if (!recorded.empty()) good = recording::are_as_recorded(stories, recorded) && good;
   if (!rewritten.empty()) good = good && recording::write(stories, rewritten);
