@@ -70,7 +70,7 @@ std::vector<std::string> command_for_checks(std::vector<std::string> command,
 
 void kill_engine(bool spares_trackers) {
   for (const pid_t pid : io::processes_below(getpid())) {
-    if (!spares_trackers || !is_resource_tracker(pid)) kill(pid, SIGKILL);
+    if (!spares_trackers || !may_be_resource_tracker(pid)) kill(pid, SIGKILL);
   }
 }
 

@@ -31,12 +31,13 @@ void Leftovers::submit(std::function<void()> job) {
   if (worker_.submit(loop_, std::move(job), [this] { --jobs_; })) ++jobs_;
 }
 
-/// Reading the arguments of a process that hangs in a driver can block. The tracker sleeps or runs,
-/// and has one thread.
-bool is_resource_tracker(pid_t pid) {
+/// The tracker has one thread. Reading the arguments of a process in state D can block, so such a
+/// process may be the tracker: that waits for the disk when it prints its warning.
+bool may_be_resource_tracker(pid_t pid) {
   const std::string status = io::text_of_process(pid, "status");
-  return status.contains("\nThreads:\t1\n") && !status.contains("\nState:\tD") &&
-         io::text_of_process(pid, "cmdline").contains("resource_tracker import main");
+  return status.contains("\nThreads:\t1\n") &&
+         (status.contains("\nState:\tD") ||
+          io::text_of_process(pid, "cmdline").contains("resource_tracker import main"));
 }
 
 }  // namespace fettle::cli::up

@@ -32,6 +32,6 @@ class Leftovers {
 };
 
 /// Python's helper, which frees what the other processes have registered once they are gone.
-bool is_resource_tracker(pid_t pid);
+bool may_be_resource_tracker(pid_t pid);
 
 }  // namespace fettle::cli::up
