@@ -120,7 +120,8 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
       await host.run('systemd-run', '--unit=up', '--uid=nobody', 'nohup', 'fettle', 'up', `127.0.0.1:${PORTS[0]}`);
       const status = () => host.run('runuser', '-u', 'nobody', '--', 'sh', '-c', 'fettle status 2>&1');
       await eventually(async () => assert.match(await status(), /member of your `fettle up`.*1 of 1 can serve/s));
-      assert.match(await host.run('fettle', 'status'), /of 2 can serve/);
+      // fettled may not have polled the gateway since its restart above.
+      await eventually(async () => assert.match(await host.run('fettle', 'status'), /of 2 can serve/));
       await host.run('systemctl', 'kill', '--kill-whom=main', '--signal=HUP', 'up'); // nohup ignores it
       await host.run('curl', '-sf', '127.0.0.1:8080/v1/models');
       assert.match(await status(), /1 of 1 can serve/);
