@@ -63,6 +63,7 @@ struct Setup {
   Outlier outlier;
   std::uint64_t clients = 7;
   std::uint32_t pace = 10;
+  Duration counters_every = std::chrono::seconds(1);  // unless the judge calls for them
 };
 
 class Fleet {
@@ -90,8 +91,9 @@ class Fleet {
       if (++steps_ % 5 == 0) send();
       advance();
       if (now >= poll_at_) poll();
-      ask_canaries();
-      if (setup_.counters && steps_ % 40 == 0) read_counters();
+      const ProbeCalls wanted = requests.take_calls();
+      ask_canaries(wanted);
+      if (setup_.counters) read_counters(wanted);
       if (nodes[0].diverted) diverted_for += kStep;
     }
   }
@@ -132,6 +134,7 @@ class Fleet {
     Time canary_due;
     std::size_t canaries = 0;
     double steps = 0;
+    Time counters_read, counters_due;
   };
   Fault fault;  // not set: all is well
   Time now{1'000'000'000'000};
@@ -229,22 +232,26 @@ class Fleet {
                         .pace = setup_.pace};
     if (requests.probed(sample, outcome)) poll_at_ = now;
   }
-  void read_counters() {
+  void read_counters(const ProbeCalls& wanted) {
     for (std::size_t i = 0; i < kNodes; ++i) {
+      Node& node = nodes.at(i);
+      if (const auto gap = wanted.find({name(i), kProgress}); gap != wanted.end())
+        node.counters_due = std::min(node.counters_due, node.counters_read + gap->second);
+      if (now < node.counters_due) continue;
+      node.counters_read = now;
+      node.counters_due = now + setup_.counters_every;
       const auto running = std::ranges::count(running_, i, [](auto& one) { return one.ask.node; });
-      requests.probed({.node = name(i),
-                       .probe = "progress",
-                       .outcome = Outcome::Pass,
-                       .at = now,
-                       .readings = {{kHeartbeat, nodes.at(i).steps},
-                                    {kRunning, double(running)},
-                                    {kMemory, 0.5}},
-                       .from = From::Turn},
-                      Outcome::Pass);
+      requests.probed(
+          {.node = name(i),
+           .probe = "progress",
+           .outcome = Outcome::Pass,
+           .at = now,
+           .readings = {{kHeartbeat, node.steps}, {kRunning, double(running)}, {kMemory, 0.5}},
+           .from = From::Turn},
+          Outcome::Pass);
     }
   }
-  void ask_canaries() {
-    const ProbeCalls wanted = requests.take_calls();
+  void ask_canaries(const ProbeCalls& wanted) {
     for (std::size_t i = 0; i < kNodes && setup_.canary; ++i) {
       Node& node = nodes.at(i);
       if (node.canary_runs) continue;

@@ -235,6 +235,40 @@ TEST(Silences, RequestsThatWereGivenUpAreStillWorkAlsoOutOfTraffic) {
   EXPECT_GE(said.unanswered, 2U);
 }
 
+// Only the counters show that its long responses go on, and they are read every 5 s by default.
+TEST(Silences, ANodeThatWorksWhileItDrainsIsNotDivertedAtItsReturn) {
+  for (const bool listed : {false, true}) {
+    for (int out = 1; out <= 12; ++out) {
+      Fleet fleet({.canary = false,
+                   .counters = true,
+                   .counts_running = listed,
+                   .counters_every = seconds(5)});
+      fleet.fault = [](const Ask& ask) {
+        return ask.stream ? Reply{} : Reply{.takes = seconds(40)};
+      };
+      fleet.run(seconds(20));
+      ASSERT_EQ(fleet.diversions, 0U);
+      fleet.nodes[0].isolated = true;
+      fleet.run(seconds(out));
+      fleet.nodes[0].isolated = false;
+      fleet.run(seconds(5));
+      EXPECT_EQ(fleet.diversions, 0U) << "out for " << out << " s, listed: " << listed;
+    }
+  }
+}
+
+TEST(Silences, ANodeThatStallsWhileItDrainsLeavesAgainAtItsReturn) {
+  Fleet fleet({.counters = true, .counters_every = seconds(5)});
+  fleet.fault = at_first_node(kHangs);
+  fleet.run(milliseconds(800));
+  fleet.nodes[0].isolated = true;
+  fleet.run(seconds(30));
+  ASSERT_EQ(fleet.nodes[0].view.convicted, Conviction::None);
+  fleet.nodes[0].isolated = false;
+  fleet.run(seconds(1));
+  EXPECT_EQ(fleet.nodes[0].view.convicted, Conviction::Stalled);
+}
+
 /// How long the first node takes to be proven hung.
 Duration until_hung(Fleet& fleet) {
   const Time from = fleet.now;
