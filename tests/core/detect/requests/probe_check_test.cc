@@ -75,6 +75,31 @@ TEST_F(ProbesFail, ANodeThatHangsAnswersForFiveSecondsAndThenWaits) {
   EXPECT_EQ(after(seconds(2), "bc").evidence, Evidence::Waits);
 }
 
+// Its clients give up after 3 s and it is diverted, so no single pause lasts for five.
+TEST_F(ProbesFail, TheWaitsBeforeAndAfterADiversionAddUp) {
+  watch.diverts = true;
+  judge.watch(watch, now);
+  after(seconds(30), "abc");
+  probe(Outcome::Timeout);
+  const auto wait_in_vain = [this] {
+    for (int i = 0; i < 8; ++i) begin("a");
+    const ServerView view = after(seconds(3), "bc");
+    for (int i = 0; i < 8; ++i)
+      judge.ended("a", {.ending = Ending::Left, .speaks = true, .took = seconds(3)}, true, now);
+    look.requests->running.clear();
+    look.servers.at("a").running = 0;
+    return view;
+  };
+  const ServerView first = wait_in_vain();
+  ASSERT_EQ(first.suspected, DivertCause::Waiting);
+  EXPECT_EQ(first.evidence, Evidence::Answers);
+  look.servers.at("a").view.diverted = true;
+  ASSERT_EQ(after(seconds(5), "bc").suspected, DivertCause::None);
+  look.servers.at("a").view.diverted = false;
+  EXPECT_NE(wait_in_vain().evidence, Evidence::Answers);
+  EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::Answers);
+}
+
 TEST_F(ProbesFail, AnUnstreamedResponseWaitsOnlyOnceTheCountersStop) {
   counters_move = true;
   after(seconds(10), "abc");
