@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/detect/engine_reading.h"
 
 namespace fettle::core {
 namespace {
