@@ -119,7 +119,10 @@ class GatewayTrial extends Trial {
     this.servers = [];
     for (const name of this.serverNames) this.servers.push({ name, port: await freePort() });
     await Promise.all(this.servers.map(({ name }) => this.startServer(name)));
+    const since = this.printed.length;
     await this.#up('up', this.servers.map(({ port }) => `http://127.0.0.1:${port}`));
+    // A server that crashes before it was ever healthy stays in traffic until a request fails there.
+    for (const { port } of this.servers) await this.#untilPrints(new RegExp(`${port} is healthy`), since);
   }
 
   /** Fills `result`, and adds what did not hold to its `why`. @param {Result} result */
