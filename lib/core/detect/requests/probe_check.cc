@@ -55,9 +55,8 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   const bool has_work = (pause.seconds > 0 && !all_moved) || progress.running() > 0;
   // Its probes need time to pass again once a queue is gone, also if all its clients have left.
   const Duration quiet = has_work ? ago : std::min(ago, now - busy_at_);
-  // Each trial after a diversion begins a new pause, which earns a frozen node no more patience.
-  const bool in_time = ago < kHangsAfterNoProgress && (has_work || quiet < kSpeaksFor) &&
-                       pause.earlier + pause.seconds < patience;
+  const bool in_time =
+      ago < kHangsAfterNoProgress && (has_work || quiet < kSpeaksFor) && pause.seconds < patience;
   const bool usual_pause = in_time && (pause.seconds > 0 || seconds_in(quiet) < patience);
   if (has_work) busy_at_ = usual_pause ? now : Time{};
   const bool broke = newest.broke >= since_;

@@ -22,13 +22,11 @@ void SilenceTest::update(const Progress& node, Time now) {
       seconds_in(std::min(now - std::exchange(updated_, now), Progress::kPollGapMax));
   // `waited` shows a pause even if no list of running requests had it.
   const auto follow = [&](Pause& pause, bool waiting, Time progress, Duration waited) {
-    const bool goes_on = waiting || unanswered.abandoned > 0;
     if (progress > std::exchange(pause.progress, progress)) {
       pause.longest.add(std::min(pause.unexplained(), limit_), now);
-      pause.explained = pause.earlier = 0;
-    } else if (!goes_on) {
-      pause.earlier += pause.unexplained();
+      pause.explained = 0;
     }
+    const bool goes_on = waiting || unanswered.abandoned > 0;
     const double more = std::min(pause.seconds + (waiting ? step : 0), seconds_in(now - progress));
     pause.explained = goes_on ? std::max(pause.explained, prompt) : 0;
     pause.seconds =

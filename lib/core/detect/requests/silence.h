@@ -39,7 +39,6 @@ class SilenceTest {
   struct Pause {
     double seconds = 0;    // the present one, since Progress::excuse()
     double explained = 0;  // the seconds of it that a long prompt may take
-    double earlier = 0;    // the unexplained seconds of all others since `progress`
     Time progress;
     Longest longest;
 

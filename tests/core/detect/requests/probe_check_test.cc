@@ -75,8 +75,9 @@ TEST_F(ProbesFail, ANodeThatHangsAnswersForFiveSecondsAndThenWaits) {
   EXPECT_EQ(after(seconds(2), "bc").evidence, Evidence::Waits);
 }
 
-// Its clients give up after 3 s and it is diverted, so no single pause lasts for five.
-TEST_F(ProbesFail, TheWaitsBeforeAndAfterADiversionAddUp) {
+// An overloaded node still works on the requests of clients that have left. If its waits before and
+// after a diversion added up, it would be isolated.
+TEST_F(ProbesFail, ATrialAfterADiversionBeginsANewWait) {
   watch.diverts = true;
   judge.watch(watch, now);
   after(seconds(30), "abc");
@@ -90,14 +91,11 @@ TEST_F(ProbesFail, TheWaitsBeforeAndAfterADiversionAddUp) {
     look.servers.at("a").running = 0;
     return view;
   };
-  const ServerView first = wait_in_vain();
-  ASSERT_EQ(first.suspected, DivertCause::Waiting);
-  EXPECT_EQ(first.evidence, Evidence::Answers);
+  ASSERT_EQ(wait_in_vain().suspected, DivertCause::Waiting);
   look.servers.at("a").view.diverted = true;
   ASSERT_EQ(after(seconds(5), "bc").suspected, DivertCause::None);
   look.servers.at("a").view.diverted = false;
-  EXPECT_NE(wait_in_vain().evidence, Evidence::Answers);
-  EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::Answers);
+  EXPECT_EQ(wait_in_vain().evidence, Evidence::Answers);
 }
 
 TEST_F(ProbesFail, AnUnstreamedResponseWaitsOnlyOnceTheCountersStop) {
