@@ -2,8 +2,9 @@
 // Three members watch three nodes behind HAProxy, with the model of tests/engines/layered_model.js. The fault comes to
 // one node, and no other may get an incident or a warning.
 //
-// It needs an idle machine. On saturated cores the depth check finds no room, and a node with two threads becomes ten
-// times as slow as its peers, which is a real fault. The nodes with one thread therefore run at a low priority.
+// Other work on the machine must have a low priority. On saturated cores the depth check finds no room, and a node with
+// two threads becomes ten times as slow as its peers, which is a real fault. So the nodes with one thread run at a low
+// priority too.
 'use strict';
 
 const assert = require('node:assert');

@@ -214,12 +214,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   }
   found_.canary = canaries_.worst(now);
   found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses, setting,
-                                 found_.has_canary(), now);
-  // A draining node gets no short requests, and its counters are read seldom. So without a sign of
-  // a stall, a pause must reach its limit after the node's return to traffic.
-  SilenceFinding& silence = found_.silence;
-  if (!silence.stalled && seconds_in(now - returned_at_) < silence.limit)
-    silence.level = std::min(silence.level, TestFinding::Doubt);
+                                 found_.has_canary(), returned_at_, now);
   found_.slowness =
       slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
   const auto fail = most_peers_reach(peers_, [now](const JudgedNode& peer) {

@@ -112,7 +112,7 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
 
 SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>& peers,
                                  double responses, const BalancerSetting& setting, bool canary,
-                                 Time now) {
+                                 Time returned_at, Time now) {
   const double unknown = seconds_in(kUnknownPause) / (responses + 1);
   const double least = seconds_in(setting.outlier.pause);
   const auto learned = [&](Pause SilenceTest::* kind) {
@@ -161,6 +161,10 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
     if (std::pair(found.level, !found.common) > std::pair(worst.level, !worst.common))
       worst = found;
   }
+  // A draining node gets no short requests, and its counters are read seldom. So without a sign of
+  // a stall, a pause must reach its limit after the node's return to traffic.
+  if (!stalled_ && seconds_in(now - returned_at) < worst.limit)
+    worst.level = std::min(worst.level, TestFinding::Doubt);
   return worst;
 }
 

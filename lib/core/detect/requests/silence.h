@@ -56,8 +56,9 @@ class SilenceTest {
     counters_due_ = readable_ ? std::min(counters_due_, by) : kNever;
   }
   /// `responses`: of the node and its peers so far. `canary`: one will give the engine work.
+  /// `returned_at`: when the node last came back into traffic.
   SilenceFinding find(const Progress& node, const Peers<SilenceTest>& peers, double responses,
-                      const BalancerSetting& setting, bool canary, Time now);
+                      const BalancerSetting& setting, bool canary, Time returned_at, Time now);
   /// The pause in any sign of work.
   [[nodiscard]] const Pause& in_work() const { return work_; }
   /// The pause in what users receive. Counters and canaries do not end it.

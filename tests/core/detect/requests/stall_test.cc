@@ -311,7 +311,7 @@ TEST(Stall, WaitsOfUsersAndCanariesAddUpAndCountOnceWhereTheyOverlap) {
     silence.probed(canary, canary.outcome, node);
     node.probed(canary);
     silence.update(node, now);
-    return silence.find(node, {}, 0, {}, true, now).in_all;
+    return silence.find(node, {}, 0, {}, true, Time{}, now).in_all;
   };
   silence.update(node, now = now + seconds(1));
   EXPECT_NEAR(waited_after_canary(1), 60, 0.5);
