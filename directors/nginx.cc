@@ -326,7 +326,7 @@ class Nginx final : public FileBalancer {
     const bool keeps = listing.keeps_connections || modern_.value_or(may_keep_);
     FETTLE_TRY(const WorkerConnections found,
                connections_of(master, workers, seen.servers_at, keeps));
-    running_.take(found.to_servers, seen.survey);
+    running_.take(found.to_servers, seen.survey, io::Loop::now());
     seen.survey.older_runs = found.older_receives;
     // Connections to a name that this host cannot resolve are not seen.
     std::set<std::string> resolved = seen.containers;

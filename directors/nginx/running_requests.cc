@@ -7,7 +7,7 @@ namespace fettle::directors::nginx {
 void RunningRequests::ended(const Tracked& request, bool answered) {
   if (!request.runs) return;
   core::ServerCounts& counts = counts_[request.server];
-  ++(answered || request.waited < kDoubtfulAfter ? counts.answers : counts.given_up);
+  ++(answered ? counts.answers : counts.given_up);
 }
 
 RunningRequests::Tracked RunningRequests::follow(const ServerConnection& connection) {
@@ -39,7 +39,8 @@ RunningRequests::Tracked RunningRequests::follow(const ServerConnection& connect
   return request;
 }
 
-void RunningRequests::take(const std::vector<ServerConnection>& connections, Survey& survey) {
+void RunningRequests::take(const std::vector<ServerConnection>& connections, Survey& survey,
+                           core::Time now) {
   std::map<std::uint64_t, Tracked> next;
   core::RequestsLook list;
   for (const ServerConnection& connection : connections) {
@@ -59,8 +60,10 @@ void RunningRequests::take(const std::vector<ServerConnection>& connections, Sur
                             .timeout = core::Duration{0},
                             .client_paced = paced});
   }
+  const core::Duration unseen = now - std::exchange(polled_at_, now);
   for (const auto& [inode, gone] : std::exchange(tracked_, std::move(next))) {
-    ended(gone, gone.responding);
+    const bool brief = gone.waited < kDoubtfulAfter && gone.waited + unseen < kDoubtfulUnseen;
+    ended(gone, gone.responding || brief);
   }
   std::erase_if(counts_,
                 [&](const auto& server) { return !survey.servers.contains(server.first); });

@@ -26,12 +26,14 @@ class RunningRequests {
  public:
   /// A connection that may be idle counts as a stream for so long after its last byte.
   static constexpr core::Duration kQuietAfter = std::chrono::seconds(1);
-  /// A request that vanishes without a byte seen was answered between two polls, or given up. After
-  /// this long it is not taken for answered.
+  /// A request that vanishes without a byte seen was answered between two polls, or given up. It is
+  /// not taken for answered if it was seen to wait for this long,
   static constexpr core::Duration kDoubtfulAfter = std::chrono::seconds(1);
+  /// or if it may have waited for this long until the next poll. A slow reload delays that poll.
+  static constexpr core::Duration kDoubtfulUnseen = std::chrono::milliseconds(1500);
 
   /// Sets `running`, `may_run`, `counts` and `requests` of the survey.
-  void take(const std::vector<ServerConnection>& connections, Survey& survey);
+  void take(const std::vector<ServerConnection>& connections, Survey& survey, core::Time now);
 
  private:
   struct Tracked {
@@ -52,6 +54,7 @@ class RunningRequests {
   std::map<std::uint64_t, Tracked> tracked_;  // by inode
   std::map<std::string, core::ServerCounts> counts_;
   std::uint64_t ids_ = 0;
+  core::Time polled_at_;
 };
 
 }  // namespace fettle::directors::nginx

@@ -125,14 +125,36 @@ class NginxConnections : public ::testing::Test {
                                 .received = received,
                                 .since_sent = seconds(sent_ago),
                                 .since_received = seconds(received_ago)};
-    running.take({{.tcp = tcp, .server = "a", .may_be_idle = kept}}, survey);
+    running.take({{.tcp = tcp, .server = "a", .may_be_idle = kept}}, survey, now);
     return survey;
   }
   static core::RequestLook request_of(const Survey& survey) {
     return survey.requests.value_or(core::RequestsLook{}).running.at(0);
   }
+  /// The next poll comes after `gap`, and finds no connection.
+  core::ServerCounts vanishes_within(core::Duration gap) {
+    Survey survey;
+    survey.servers["a"] = {};
+    now = now + gap;
+    running.take({}, survey, now);
+    return survey.servers.at("a").counts;
+  }
   nginx::RunningRequests running;
+  core::Time now;
 };
+
+TEST_F(NginxConnections, OneThatVanishesWasAnsweredOnlyIfItCannotHaveWaitedLong) {
+  poll(100, 0, 0, 0, false);
+  EXPECT_EQ(vanishes_within(seconds(1)).answers, 1U);
+  poll(100, 0, 1, 1, false);
+  EXPECT_EQ(vanishes_within(std::chrono::milliseconds(100)).given_up, 1U);
+  poll(100, 0, 0, 0, false);
+  const core::ServerCounts late = vanishes_within(seconds(2));
+  EXPECT_EQ(late.answers, 1U) << "its client may have left a frozen server before the late poll";
+  EXPECT_EQ(late.given_up, 2U);
+  poll(100, 70, 9, 8, false);
+  EXPECT_EQ(vanishes_within(seconds(2)).answers, 2U) << "its response had begun";
+}
 
 TEST_F(NginxConnections, WithoutKeepaliveAQuietOneIsAStreamThatStands) {
   const core::RequestLook waiting = request_of(poll(100, 0, 1, 1, false));
