@@ -70,8 +70,10 @@ std::unique_ptr<gateway::ServerPort> Node::open(const Request* request, bool fre
                                                 gateway::ServerEvents& events) {
   const auto link = std::make_shared<Connection>(Connection{.events = &events, .request = request});
   connections_.emplace(++connections_made_, link);
-  if (request != nullptr && request->is_of_user())
+  if (request != nullptr && request->is_of_user()) {
+    ++play_.fates[request->id].attempts;
     ++play_.fates[request->id].connections.at(index_);
+  }
   link->connected = !fresh && play_.clock.now() < std::exchange(idle_connection_until_, {});
   if (!link->connected) play_.clock.after(kHop, [this, link] { connect(link); });
   return std::make_unique<Port>(*this, connections_made_, link);

@@ -126,7 +126,8 @@ class Node {
     std::uint32_t written = 0;  // of Request::output()
     std::uint32_t sent = 0;     // of those
     std::optional<Instant> sent_at;
-    bool has_begun = false;  // so it has its place in the prefix cache
+    bool has_begun = false;   // so it has its place in the prefix cache
+    std::uint32_t found = 0;  // tokens that it found there
     bool tool_ran = false;
 
     [[nodiscard]] const Request& request() const { return *link->request; }
@@ -191,6 +192,7 @@ class Node {
   void abort_load();
   void begin_round();
   void begin_job(Job& job);
+  void discount_cached(const Job& job);
   void compile_if_due();
   void arm_round();
   void end_round();

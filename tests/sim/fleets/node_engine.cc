@@ -235,7 +235,7 @@ void Node::compile_if_due() {
 void Node::begin_job(Job& job) {
   const Request& request = job.request();
   job.has_begun = true;
-  job.held = prefixes_.acquire(request);
+  job.held = job.found = prefixes_.acquire(request);
   job.unread -= job.held;
   if (!request.is_of_user()) return;
   play_.tally.computed += scenario_.cost(job.held, 0);
@@ -246,6 +246,15 @@ void Node::begin_job(Job& job) {
   if (!play_.tracing || !play_.behind_fettle) return;
   play_.trace(name_, request_name(request) + " finds " + std::to_string(job.held) + " of " +
                          std::to_string(repeated) + " repeated tokens");
+}
+
+/// Cached tokens count as read, or they would hide a proxy's second attempts. Those of a closed job
+/// do not if the proxy has added none. Else each retry of an impatient client would look like a
+/// whole prompt's work, but only behind a proxy that sends it to its cache.
+void Node::discount_cached(const Job& job) {
+  if (!job.request().is_of_user()) return;
+  const Play::Fate& fate = play_.fates[job.request().id];
+  if (fate.attempts <= fate.tries) play_.tally.computed -= scenario_.cost(job.found, 0);
 }
 
 void Node::arm_round() {
@@ -263,8 +272,9 @@ void Node::end_round() {
   std::erase_if(running_, [&](Job& job) {
     advance(job);
     wrote = wrote || job.unread == 0;
-    const bool leaves = job.link->events == nullptr || conclude(job);
-    if (leaves) {
+    const bool is_closed = job.link->events == nullptr;
+    if (is_closed) discount_cached(job);
+    if (is_closed || conclude(job)) {
       if (job.has_begun) prefixes_.release(job.request(), job.held);
       return true;
     }

@@ -36,7 +36,8 @@ struct Play {
   struct Fate {
     bool got_call = false;  // or a part of one that took too long to hold
     bool got_tokens = false;
-    std::uint32_t tries = 0;  // by its client
+    std::uint32_t tries = 0;     // by its client
+    std::uint32_t attempts = 0;  // connections to nodes, in all tries
     bool open = false;
     Instant asked_at{0};    // its first try
     bool was_read = false;  // an engine has begun with it

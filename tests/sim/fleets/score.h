@@ -13,7 +13,7 @@ namespace fettle::sim::fleets {
 
 /// How users fared in one play. Work is in seconds of the fleet's first machine.
 struct Tally {
-  double computed = 0;  // for users' requests; cached tokens count, or they would hide attempts
+  double computed = 0;  // for users' requests, with cached tokens: see Node::discount_cached()
   double served = 0;    // the work of those that got their whole response, counted once
   std::uint64_t requests = 0;
   std::uint64_t lost = 0;      // after all of the client's tries
