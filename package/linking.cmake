@@ -38,9 +38,11 @@ foreach(name sqlite3 uv websockets websockets-evlib_uv yaml-cpp)
   list(APPEND FETTLE_PRIVATE_ORIGINALS ${original})
   list(APPEND FETTLE_PRIVATE_COPIES ${CMAKE_BINARY_DIR}/${FETTLE_PRIVATE_DIR}/${soname})
 endforeach()
-# This runs in every build, because an updated package's files can be older than their copies.
+# This runs in every build, because an updated package's files can be older than their copies. It must leave
+# equal copies alone, as tests may be running. `install --compare` rewrites those whose original is a symlink.
 add_custom_target(private_libraries VERBATIM
-  COMMAND install --compare -D --mode=644 --target-directory=${FETTLE_PRIVATE_DIR} ${FETTLE_PRIVATE_ORIGINALS})
+  COMMAND ${CMAKE_COMMAND} -E make_directory ${FETTLE_PRIVATE_DIR}
+  COMMAND ${CMAKE_COMMAND} -E copy_if_different ${FETTLE_PRIVATE_ORIGINALS} ${FETTLE_PRIVATE_DIR})
 
 # fettle_portable(TARGET ...): programs that are installed.
 function(fettle_portable)

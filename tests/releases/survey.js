@@ -112,7 +112,10 @@ async function specKeys() {
 /** The member file has no schema, but the error about an unknown key names the known ones. */
 async function memberKeys(scene, at = '', around = (inner) => inner) {
   const file = scene.write('keys.yaml', JSON.stringify(around({ no_such_key: 1 })));
-  const said = await runToEnd(FETTLED, ['--check', '--config', file]).catch((error) => error.message);
+  const said = await runToEnd(FETTLED, ['--check', '--config', file]).catch((error) => {
+    if (!/: exit [123]\n/.test(error.message)) throw error; // a crash says nothing about the keys
+    return error.message;
+  });
   const keys = /unknown key 'no_such_key' \(expected one of (.*?)\)/.exec(said)?.[1].split(', ') ?? [];
   const lines = [];
   for (const key of keys) {
