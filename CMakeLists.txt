@@ -318,6 +318,16 @@ function(fettle_node_test name file)
     FAIL_REGULAR_EXPRESSION "\n# pass 0\n")
 endfunction()
 
+# fettle_mostly_waits(TEST ...): long system tests that use little processor time. They start first and run one
+# after another, in a job that ./dev test adds for them.
+function(fettle_mostly_waits)
+  foreach(name IN LISTS ARGN)
+    if(TEST ${name})
+      set_tests_properties(${name} PROPERTIES COST 200 RESOURCE_LOCK waiting_job)
+    endif()
+  endforeach()
+endfunction()
+
 foreach(folder lib/base lib/core lib/raft lib/group lib/spec lib/io lib/store lib/api lib/manual
                lib/migration gateway directors probes actions alerts daemon cli systemd)
   add_subdirectory(${folder})

@@ -5,3 +5,4 @@ add_test(NAME probes_test_newest COMMAND probes_test --gtest_filter=Engines.*:Ca
   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 set_tests_properties(probes_test_newest PROPERTIES LABELS unit TIMEOUT 900 ENVIRONMENT FETTLE_NEWEST=1)
 set_tests_properties(probes_test PROPERTIES COST 200) # long, so it starts early
+set_tests_properties(probes_test_newest PROPERTIES COST 50)

@@ -75,6 +75,9 @@ quick_part(two_boxes "^an agent's operator")
 quick_part(up_unattended "^failing starts|^two names|^status hides|^a new model|^a script|^no restart|^a removed folder")
 quick_part(warning_signs "^the probe system|^a full disk")
 
+fettle_mostly_waits(e2e_two_boxes_quick e2e_unit_kinds)
+set_tests_properties(e2e_up_command e2e_wrong_responses PROPERTIES COST 100) # long, so they start early
+
 # The same tests at the engines of `./dev engines --newest`. Without those they are skipped.
 foreach(name gateway_engines gateway_no_harm gateway_real_routing one_slot real_engines up_engines)
   if(TEST e2e_${name})
