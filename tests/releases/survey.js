@@ -131,7 +131,8 @@ async function acceptedMemberKeys(scene, keys) {
   const lines = [];
   for (const key of keys) {
     const file = scene.write('keys.yaml', `${key}: gpu1\n`);
-    await runToEnd(FETTLE, ['validate', '-f', file]).then(() => lines.push(`.${key}`), () => {});
+    await runToEnd(FETTLE, ['validate', '-f', file]).then(
+      () => lines.push(`.${key}`), (error) => console.error(error.message));
   }
   return lines;
 }
