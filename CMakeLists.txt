@@ -122,8 +122,9 @@ else()
   target_include_directories(llhttp SYSTEM PUBLIC ${FETTLE_LLHTTP_INCLUDE})
 endif()
 
-# fettle_precompile(TARGET <header> ... [OURS header ...]): precompiled headers for other targets to
-# reuse. They must have the same optimisation, and agree about FETTLE_MUTANTS. Only Clang precompiles OURS.
+# fettle_precompile(TARGET <header> ... [OURS header ...] [INCLUDES flag ...]): precompiled headers for other
+# targets to reuse. They must have the same optimisation, and agree about FETTLE_MUTANTS. Only Clang
+# precompiles OURS. INCLUDES repeats the target's own include flags, for the compiler cache.
 set(CMAKE_PCH_WARN_INVALID OFF)
 set(CMAKE_PCH_PROLOGUE "") # the default would turn off the warnings in our headers
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cc CONTENT "")
@@ -131,7 +132,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 function(fettle_precompile target)
-  cmake_parse_arguments(arg "" "" "OURS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "OURS;INCLUDES" ${ARGN})
   set(headers <algorithm> <array> <chrono> <cstdint> <deque> <expected> <functional> <map> <memory>
     <optional> <set> <sstream> <string> <string_view> <utility> <variant> <vector>
     ${arg_UNPARSED_ARGUMENTS})
@@ -150,7 +151,7 @@ function(fettle_precompile target)
     set(cross --target=${CMAKE_CXX_COMPILER_TARGET} --sysroot=${CMAKE_SYSROOT})
   endif()
   add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${header} DEPFILE ${header}.d VERBATIM
-    COMMAND ${CMAKE_CXX_COMPILER} ${cross} -std=c++23 -I${CMAKE_SOURCE_DIR}/lib
+    COMMAND ${CMAKE_CXX_COMPILER} ${cross} -std=c++23 ${arg_INCLUDES} -I${CMAKE_SOURCE_DIR} -I${CMAKE_SOURCE_DIR}/lib
       -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=. -E -P -dD -xc++ ${header} -o ${header}.pch.sum
       -MD -MF ${header}.d -MT ${header}.pch.sum)
   target_sources(${target} PRIVATE ${header}.pch.sum)

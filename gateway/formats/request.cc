@@ -4,7 +4,6 @@
 #include <array>
 #include <utility>
 
-#include "base/check.h"
 #include "gateway/formats/json_spans.h"
 
 namespace fettle::gateway {
@@ -24,7 +23,7 @@ struct Pauses {
   bool prepares = false;      // a picture, a video or a grammar
 
   [[nodiscard]] core::TokensDue due() const {
-    if (unstreamed || (holds_output && !FETTLE_MUTANT(gateway_tools_are_due))) {
+    if (unstreamed || holds_output) {
       return core::TokensDue::Never;
     }
     return prepares ? core::TokensDue::AfterFirst : core::TokensDue::FromStart;
@@ -112,7 +111,7 @@ bool server_runs_a_tool(spans::Scanner& scan, Pauses& pauses) {
       runs |= std::ranges::any_of(kTypes, [&](const char* one) { return type.starts_with(one); });
     });
   });
-  return runs && !FETTLE_MUTANT(gateway_server_tool_repeats);
+  return runs;
 }
 
 void read_option(std::string_view key, spans::Scanner& scan, RequestFacts& facts, Pauses& pauses) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
 
@@ -45,8 +44,7 @@ bool Blame::must_run_alone() const {
 void Blame::inherit() {
   // The body of a request that is not kept is gone when its server dies.
   if (request_.whole && !service_.suspects.has_length(request_.body.size())) return;
-  if (!FETTLE_MUTANT(gateway_repeat_begins_anew))
-    faults_ = service_.suspects.faults_of(key(), service_.outside().now());
+  faults_ = service_.suspects.faults_of(key(), service_.outside().now());
   earlier_faults_ = faults_.size();
   if (!faults_.empty()) clues_ = service_.suspects.clues_of(key());
 }
@@ -64,7 +62,7 @@ const Suspects::Key& Blame::key() {
 void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
   if (!fault || fault == attempt.fault || request_.route.is != Route::Is::Inference) return;
   const Time arrived = attempt.replaces_since.value_or(attempt.began);
-  if (arrived > fault->found && !FETTLE_MUTANT(gateway_latecomer_is_blamed)) return;
+  if (arrived > fault->found) return;
   const bool is_second = attempt.earlier_lead && std::ranges::count(faults_, fault) == 0;
   const Replay::Part part = is_second ? service_.part_in(fault, attempt) : Replay::Part::Alone;
   if (part == Replay::Part::Bystander) {
@@ -84,7 +82,6 @@ void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
 
 void Blame::count_silence(Attempt& attempt) {
   if (!attempt.sent || !attempt.is_live() || attempt.fault || stream_.has_tokens()) return;
-  if (FETTLE_MUTANT(gateway_silence_is_forgotten)) return;
   // Others still get tokens until the engine reaches this request. Only a suspect is given that
   // time, or clients that leave at once would keep a busy server's silence open for ever.
   const Duration to_show = has_stall_or_death(faults_) ? kBlocksWithin : Duration::zero();

@@ -61,9 +61,8 @@ void ClientStream::note_stored_id(const Attempt& attempt, std::string_view bytes
 Holds ClientStream::holds() const {
   const bool may_move = request_.is_repeatable() && adapter_of(request_.route.api).is_continuable();
   const bool may_hold = may_move && service_.config()->hold_back;
-  return {.opening = may_move,
-          .calls = may_hold && !FETTLE_MUTANT(gateway_call_is_not_held),
-          .runs = may_hold && service_.pool.servers.size() > 1};
+  return {
+      .opening = may_move, .calls = may_hold, .runs = may_hold && service_.pool.servers.size() > 1};
 }
 
 void ClientStream::begin_hold(Time at) {

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-
 namespace fettle::gateway {
 namespace {
 
@@ -58,7 +56,7 @@ Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
 
 /// It may have more slots than it has shown, unless requests have had to wait there.
 double Estimate::slots_of(const Server& server) const {
-  const bool is_silent = server.is_silent(now_) && !FETTLE_MUTANT(gateway_silent_gets_requests);
+  const bool is_silent = server.is_silent(now_);
   return static_cast<double>(is_silent || server.has_shown_all_slots() ? server.slots() : slots_);
 }
 

@@ -93,7 +93,7 @@ void Exchange::start(const Choice& choice) {
 
 /// The second attempts there leave if this request would have to wait for them.
 void Exchange::make_room(const Server& server) {
-  if (server.copies == 0 || server.has_free_slot() || FETTLE_MUTANT(gateway_copy_stays)) return;
+  if (server.copies == 0 || server.has_free_slot()) return;
   std::vector<Attempt*> copies;
   for (const auto& [id, attempt] : server.running) {
     if (attempt->is_copy()) copies.push_back(attempt);
@@ -167,7 +167,7 @@ void Exchange::broke(Attempt& attempt, const Break& why) {
   if (state_ == State::Closing) return complete(attempt);
   trace_->broke(attempt, why);
   const bool is_ours = why.cause == Break::Cause::Shortage && !attempt.sent;
-  if (is_ours && !FETTLE_MUTANT(gateway_shortage_is_blamed)) {
+  if (is_ours) {
     return give_up(attempt, Cause::Shortage);
   }
   // The server may also have died, which a new connection shows.
@@ -266,7 +266,7 @@ void Exchange::tick(Time now) {
   if (state_ == State::Closing) {
     const bool is_over = has_one_last_event(request_.route.api) && !stream_.is_behind() &&
                          now - race_.present()->moved_at >= kErrorHeldFor;
-    if (is_over || FETTLE_MUTANT(gateway_last_event_ends)) complete(*race_.present());
+    if (is_over) complete(*race_.present());
     return;
   }
   for (const auto& attempt : race_.attempts()) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "base/check.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 
@@ -32,11 +31,10 @@ bool suits(const Server& server, const Need& need, Time now) {
 
 /// `alone`: it is a suspect, and that is the last server.
 bool has_turn(const Server& server, const Need& need, bool alone, Time now) {
-  if (FETTLE_MUTANT(gateway_rescues_unpaced)) return true;
   constexpr std::int64_t kDoublingsMax = 20;
   const std::size_t times = std::size_t{1} << static_cast<std::size_t>(
                                 std::min(need.paced_for / kRescuesDoubleEvery, kDoublingsMax));
-  if (alone && server.suspects >= times && !FETTLE_MUTANT(gateway_suspects_at_once)) return false;
+  if (alone && server.suspects >= times) return false;
   return now >= server.full_until && server.rescues < times * kRescuesAtOnce;
 }
 
@@ -133,7 +131,7 @@ bool Pool::most_stall() const {
     if (!server->is_in_traffic()) continue;
     majority += server->is_stalled() && server->is_reachable() ? 1 : -1;
   }
-  return majority > 0 && !FETTLE_MUTANT(gateway_copies_while_most_stall);
+  return majority > 0;
 }
 
 std::shared_ptr<Server> Pool::find(const std::string& name) const {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
@@ -60,7 +59,7 @@ Need Race::need() const {
   const auto is_only_slow = [](const auto& attempt) {
     return attempt->is_live() && !attempt->server->is_stalled();
   };
-  need.harmless = std::ranges::any_of(attempts_, may_live) && !FETTLE_MUTANT(gateway_copy_evicts);
+  need.harmless = std::ranges::any_of(attempts_, may_live);
   need.free_slot = need.harmless && (yields_ > 0 || std::ranges::any_of(attempts_, is_only_slow));
   if (opinion_.is_urgent()) need.free_slot = false;
   for (const auto& fault : blame.faults()) {
@@ -75,7 +74,7 @@ Need Race::need() const {
         need.is == Need::Is::Suspect && attempt->is_live() && !attempt->has_moved();
     if (is_at_risk && std::ranges::count(need.only, name) == 0) need.only.push_back(name);
   }
-  if (need.only.size() < kDeathsMax || FETTLE_MUTANT(gateway_third_server)) need.only.clear();
+  if (need.only.size() < kDeathsMax) need.only.clear();
   if (stream_.needs_continuation()) need.version = stream_.version();
   for (const auto& attempt : attempts_) need.excluded.push_back(attempt->server.get());
   for (const auto& server : without_model_) need.excluded.push_back(server.get());
@@ -85,15 +84,14 @@ Need Race::need() const {
 
 /// Nothing: a new attempt may start.
 std::optional<Lost> Race::why_not_move() {
-  if (blame.is_fatal() && !FETTLE_MUTANT(gateway_deaths_unlimited)) {
+  if (blame.is_fatal()) {
     return blame.is_banned() ? Lost::Fatal : Lost::TwoDeaths;
   }
   if (!sent_ || (runs() == 0 && !stream_.has_head() && request_.may_be_sent_twice()))
     return std::nullopt;
   if (!request_.is_repeatable()) return Lost::NotRepeatable;
   if (stream_.has_head() && !stream_.has_events()) return Lost::NotContinuable;
-  if (runs() >= kAttemptsMax && !FETTLE_MUTANT(gateway_attempts_unlimited))
-    return blame.was_bystander() ? Lost::TwoDeaths : Lost::Attempts;
+  if (runs() >= kAttemptsMax) return blame.was_bystander() ? Lost::TwoDeaths : Lost::Attempts;
   return stream_.why_no_rest();
 }
 
@@ -137,8 +135,7 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
   Outside& outside = service_.outside();
   const bool is_copy = has_live();
   if (!is_copy) note_reader(*choice.server);
-  const bool may_load = !choice.server->has_loaded(model(), outside.now()) &&
-                        !FETTLE_MUTANT(gateway_cold_model_is_due);
+  const bool may_load = !choice.server->has_loaded(model(), outside.now());
   const AttemptReport report{
       .service = service_.config()->name,
       .origin = origin,

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/race.h"
@@ -84,19 +83,17 @@ std::optional<Race::Cause> Race::cause_of_held(const Attempt& attempt, Time now)
   const Server& server = *attempt.server;
   const bool has_waited = now - *attempt.held_since >= kErrorHeldFor;
   const Failure failure = attempt.is_broken ? Failure::Server : attempt.failure();
-  if (failure == Failure::Full && !FETTLE_MUTANT(gateway_full_is_failure)) {
+  if (failure == Failure::Full) {
     return cause_of_full(attempt, now);
   }
-  const bool says_died = failure == Failure::Died && !FETTLE_MUTANT(gateway_runner_death_is_error);
+  const bool says_died = failure == Failure::Died;
   if (says_died || !server.is_reachable()) return Cause::Death;
   if (attempt.is_broken) {
-    if (FETTLE_MUTANT(gateway_break_is_death)) return Cause::Death;
     const bool is_known =
         has_waited || server.is_stalled() || server.has_checked(attempt.awaits_check);
     return is_known ? std::optional(Cause::Broken) : std::nullopt;
   }
-  const bool is_suspected =
-      server.judged().failing || server.is_stalled() || FETTLE_MUTANT(gateway_error_always_moves);
+  const bool is_suspected = server.judged().failing || server.is_stalled();
   if (is_suspected && peer_has_room(now)) return Cause::Broken;
   if (!has_waited) return std::nullopt;
   return may_retry_error(now) ? Cause::Retried : Cause::Error;
@@ -164,8 +161,7 @@ Race::Pace Race::pace(Time now) const {
   };
   const Server& first = *attempts_.front()->server;
   const bool is_slow = runs_alone() && first.sheds_requests() &&
-                       (first.vacates || service_.pool.has_room(need(), now)) &&
-                       !FETTLE_MUTANT(gateway_slow_keeps_requests);
+                       (first.vacates || service_.pool.has_room(need(), now));
   if (is_slow) return Pace::Slow;
   return std::ranges::all_of(attempts_, is_stalled) ? Pace::Stalled : Pace::Normal;
 }
@@ -184,7 +180,6 @@ bool Race::only_unlike_peers() const {
 /// it. But a server that compiles or loads will go on.
 bool Race::waits_in_vain(Time now) const {
   const auto is_dead = [](const auto& attempt) { return attempt->server->judged().dead; };
-  if (FETTLE_MUTANT(gateway_stall_holds_client)) return false;
   if (std::ranges::all_of(attempts_, is_dead)) return true;
   const auto is_up = [this](const auto& server) {
     return server->is_usable() && !server->is_stalled() && !server->lacks(model());
@@ -202,8 +197,7 @@ bool Race::waits_in_vain(Time now) const {
 /// Its server may be healthy, and a second attempt would block a peer, or repeat work or reasoning.
 /// After why_not_move().
 bool Race::would_harm(Time now) const {
-  const bool repeats = stream_.would_begin_anew() && stream_.answer()->sent().has_tokens &&
-                       !FETTLE_MUTANT(gateway_reasoning_repeats);
+  const bool repeats = stream_.would_begin_anew() && stream_.answer()->sent().has_tokens;
   return std::ranges::any_of(attempts_, [&](const auto& attempt) {
     const Server& server = *attempt->server;
     // A long prompt makes a healthy server look slow or leave traffic, and would do so at a peer.
@@ -229,8 +223,8 @@ Choice Race::shorter_queue(Time now) {
   const Server& server = *attempt.server;
   const bool only_queues = request_.facts.due != TokensDue::Never && !attempt.has_moved() &&
                            now - attempt.began >= kSilentAfter && server.is_silent(now) &&
-                           (server.keeps_waiting(attempt) || FETTLE_MUTANT(gateway_silent_moves));
-  if (!only_queues || !tried_.empty() || why_not_move() || FETTLE_MUTANT(gateway_queued_stays)) {
+                           server.keeps_waiting(attempt);
+  if (!only_queues || !tried_.empty() || why_not_move()) {
     return {};
   }
   const double cache_saves = Estimate(service_.pool.servers, demand_, now).saved_at(server);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/attempt.h"
 #include "gateway/rules/bounds.h"
@@ -78,7 +77,7 @@ void Server::judge(const Judged& judged) {
 }
 
 std::shared_ptr<const Fault> Server::died_in_attempt() {
-  if (!FETTLE_MUTANT(gateway_death_counts_twice)) check_after_death_ = want_check();
+  check_after_death_ = want_check();
   hung_at_.reset();
   return died();
 }
@@ -121,11 +120,9 @@ void Server::begin_stall(Time now) {
 /// Begins a fault, or decides it.
 void Server::review(Time now) {
   const bool is_quiet = now - worked_at_ >= kSilentFor;
-  const bool blocks = health_ == Health::Blocks &&
-                      (streams > 0 || !blocks_in_requests_ || FETTLE_MUTANT(gateway_busy_is_stall));
+  const bool blocks = health_ == Health::Blocks && (streams > 0 || !blocks_in_requests_);
   const bool is_dead = judged_.dead || health_ == Health::Ended;
-  const bool stalled = judged_.stalled || judged_.dead || blocks || (!is_reachable() && is_quiet) ||
-                       (FETTLE_MUTANT(gateway_silence_is_stall) && is_silent(now));
+  const bool stalled = judged_.stalled || judged_.dead || blocks || (!is_reachable() && is_quiet);
   const bool begins = stalled && !is_stalled_;
   if (hung_at_ && (health_ == Health::Ended || now - *hung_at_ > kHungKilledWithin))
     hung_at_.reset();
@@ -137,10 +134,9 @@ void Server::review(Time now) {
   if (!fault_) return;
   if (judged_.dead && health_ != Health::Ended) {
     hung();
-  } else if (is_dead || FETTLE_MUTANT(gateway_stall_is_death)) {
+  } else if (is_dead) {
     died();
-  } else if (!stalled && !hung_at_ && worked_at_ > fault_->found &&
-             !FETTLE_MUTANT(gateway_stall_stays)) {
+  } else if (!stalled && !hung_at_ && worked_at_ > fault_->found) {
     std::exchange(fault_, nullptr)->is = Fault::Is::Refuted;
   }
 }
@@ -167,14 +163,12 @@ bool Server::may_be_blocked() const { return blocker_ != 0 && is_reachable() && 
 
 bool Server::may_be_blocked_by(const Attempt& attempt) const {
   return may_be_blocked() && attempt.id == blocker_ &&
-         outside_.now() - attempt.began < kBlockerWaitsFor &&
-         !FETTLE_MUTANT(gateway_blocker_is_copied);
+         outside_.now() - attempt.began < kBlockerWaitsFor;
 }
 
 bool Server::may_prepare_beside(const Attempt& attempt) const {
   return may_be_blocked() && prepares_since_ && attempt.began <= *prepares_since_ &&
-         outside_.now() - *prepares_since_ < kPreparingMayTake &&
-         !FETTLE_MUTANT(gateway_video_is_copied);
+         outside_.now() - *prepares_since_ < kPreparingMayTake;
 }
 
 std::uint64_t Server::want_check() { return check_wanted_ = checks_begun_ + 1; }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/cluster/member_keys.h"
 #include "core/engine/usable.h"
 #include "core/model/ip_range.h"
@@ -284,7 +283,7 @@ std::string Acquaintance::why_it_waits() const {
 /// not be reached. Nobody leads before a majority has founded, for who has not grants no vote.
 std::optional<raft::Configuration> Acquaintance::founds() const {
   if (in_group() || !why_it_waits().empty()) return std::nullopt;
-  std::size_t here = FETTLE_MUTANT(group_founds_one_short) ? 2 : 1;
+  std::size_t here = 1;
   for (const Peer& member : config_.members) {
     if (member.name == self()) continue;
     if (!tried_.contains(member.name)) return std::nullopt;

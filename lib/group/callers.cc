@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "base/check.h"
-
 namespace fettle::group {
 namespace {
 
@@ -76,7 +74,6 @@ std::vector<std::uint64_t> Callers::unconfirmed_reads() const {
 }
 
 void Callers::finish_reads(Index applied) {
-  if (FETTLE_MUTANT(group_read_one_entry_early)) applied = next(applied);
   std::erase_if(reads_, [&](const auto& one) {
     const bool ready = one.second.index && *one.second.index <= applied;
     if (ready) one.second.ready({});

@@ -21,7 +21,7 @@ void Raft::receive(const Message& message, const Append& append) {
     return emit(message.from, hard_.term, AppendReply{.match = append.prev_index}, When::Now);
   }
   heard_leader(message);
-  const bool below = append.prev_index < commit_ && !FETTLE_MUTANT(raft_refuse_below_commit);
+  const bool below = append.prev_index < commit_;
   if (below) {
     // Everything up to the commit index agrees already (leader completeness, 3.6.3).
     return emit(message.from, hard_.term,
@@ -29,9 +29,7 @@ void Raft::receive(const Message& message, const Append& append) {
                 when_durable(commit_));
   }
   // Without a snapshot it does not even agree at index 0: who the servers are is not known.
-  const bool follows = FETTLE_MUTANT(raft_previous_term_ignored)
-                           ? append.prev_index <= log_.last_index()
-                           : log_.matches(append.prev_index, append.prev_term);
+  const bool follows = log_.matches(append.prev_index, append.prev_term);
   if (history_.empty() || !follows) {
     const Index agreed = log_.last_not_after(append.prev_index, append.prev_term);
     const Index hint = std::max(agreed, commit_);
@@ -47,9 +45,8 @@ void Raft::receive(const Message& message, const Append& append) {
   }
   const Index last = take_entries(append);
   advance_commit(std::min(append.commit, last));
-  const Index named = FETTLE_MUTANT(raft_phantom_ack) ? log_.last_index() : last;
-  emit(message.from, hard_.term,
-       AppendReply{.success = true, .match = named, .round = append.round}, when_durable(named));
+  emit(message.from, hard_.term, AppendReply{.success = true, .match = last, .round = append.round},
+       when_durable(last));
 }
 
 /// The index up to which the log agrees with what the message holds. What no leader's log has, and
@@ -70,8 +67,7 @@ Index Raft::take_entries(const Append& append) {
       durable_ = std::min(durable_, log_.last_index());
       dirty().truncate_from = index;
       // What the log loses, the configuration in force loses with it (4.1).
-      const bool kept = FETTLE_MUTANT(raft_config_rollback_lost);
-      if (!kept && history_.truncate_from(index)) configuration_moved();
+      if (history_.truncate_from(index)) configuration_moved();
     }
     append_entry(entry);
   }

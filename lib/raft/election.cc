@@ -37,9 +37,7 @@ bool Raft::may_campaign() const {
 
 /// Without a configuration a server has forgotten what it voted and acknowledged, or has not begun:
 /// its answer is no proof of anything.
-bool Raft::may_vote() const {
-  return snapshot_ != nullptr || FETTLE_MUTANT(raft_empty_server_votes);
-}
+bool Raft::may_vote() const { return snapshot_ != nullptr; }
 
 /// True if it leads the term, or led it when last heard.
 bool Raft::was_leader(const ServerId& server) const {
@@ -141,8 +139,7 @@ void Raft::answer_pre_vote(const Message& message, const VoteRequest& request) {
   say((grant ? "grants pre-vote to " : "refuses pre-vote to ") + message.from + ": " +
       (grant ? "its log is up to date" : why_not));
   // A refusal carries the true term, so that a candidate with the newest log learns it.
-  Term shown = grant ? message.term : hard_.term;
-  if (!grant && FETTLE_MUTANT(raft_prevote_true_term)) shown = Term{message.term.value - 1};
+  const Term shown = grant ? message.term : hard_.term;
   // Who campaigns has a majority of those that began, and they do not forget it.
   const bool only_began = log_.last_index() == Index{};
   emit(message.from, shown, VoteReply{true, grant}, only_began ? When::Durable : When::Now);
@@ -163,7 +160,6 @@ void Raft::stand_back_for(const ServerId& other) {
 }
 
 void Raft::receive(const Message& message, const VoteRequest& request) {
-  if (FETTLE_MUTANT(raft_learner_refuses_votes) && !is_self_voter()) return;
   if (request.pre) return answer_pre_vote(message, request);
   const std::string who = "vote to " + message.from;
   if (message.term > hard_.term && hears_a_leader() && !request.transfer) {
@@ -172,9 +168,7 @@ void Raft::receive(const Message& message, const VoteRequest& request) {
   }
   if (message.term > hard_.term) become_follower(message.term, "", "asked for a vote");
   const bool fresh = log_.up_to_date(request.last_index, request.last_term);
-  const bool free = hard_.vote.empty() || hard_.vote == message.from ||
-                    FETTLE_MUTANT(raft_double_vote) ||
-                    (FETTLE_MUTANT(raft_double_vote_transfer) && request.transfer);
+  const bool free = hard_.vote.empty() || hard_.vote == message.from;
   const bool waits = role_ == Role::Follower || role_ == Role::PreCandidate;
   const bool grant = may_vote() && message.term == hard_.term && waits && free && fresh;
   if (!grant) {

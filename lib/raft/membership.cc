@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "raft/quorum.h"
 #include "raft/raft.h"
 
@@ -58,7 +57,7 @@ void Raft::follow_configuration() {
 /// Empty: it may.
 std::string_view Raft::why_no_change() const {
   if (transferring_) return "the leadership is being transferred";
-  if (!leads_surely() && !FETTLE_MUTANT(raft_config_two_uncommitted)) {
+  if (!leads_surely()) {
     return "no entry of this leader's own term is committed yet";
   }
   if (configuration_index() > commit_) return "the change before is not committed yet";

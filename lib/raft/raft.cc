@@ -106,7 +106,7 @@ void Raft::on(const Received& input) {
   const Message& message = input.message;
   if (message.to != config_.self || message.from == config_.self) return;
   const bool absurd = message.term.value > hard_.term.value + kElectionsMissedMax;
-  if (absurd && !FETTLE_MUTANT(raft_any_term_taken)) return;
+  if (absurd) return;
   std::visit([&](const auto& body) { receive(message, body); }, message.body);
 }
 
@@ -153,8 +153,7 @@ void Raft::emit(const ServerId& to, Term term, Body body, When when) {
       (dirty_ && dirty_->hard) ||
       std::ranges::any_of(batches_, [](const Batch& batch) { return batch.has_hard; });
   const bool wait = hard_pending || (when == When::Durable && (dirty_ || !batches_.empty()));
-  const bool early = FETTLE_MUTANT(raft_ack_before_durable);
-  if (wait && !early) {
+  if (wait) {
     held_.push_back(std::move(message));
   } else {
     out_.send.push_back(std::move(message));
@@ -185,7 +184,6 @@ void Raft::append_own(EntryKind kind, std::string data) {
 void Raft::set_hard(HardState hard) {
   if (hard == hard_) return;
   hard_ = std::move(hard);
-  if (FETTLE_MUTANT(raft_vote_not_persisted)) return;
   dirty().hard = hard_;
 }
 

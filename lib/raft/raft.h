@@ -10,9 +10,6 @@
 // The rules are those of Ongaro's thesis: pre-vote (9.6), check-quorum (6.2), commit by counting
 // only in the own term (3.6.2), a no-op at the start of a term, ReadIndex (6.4), leadership
 // transfer (3.10), membership one server at a time (4.1 to 4.3), snapshots (5). One file a concern.
-//
-// Planted defects for the simulator (base/check.h) are named raft_…; docs/dev/simulator.md has
-// them.
 #pragma once
 
 #include <cstddef>

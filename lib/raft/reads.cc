@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "raft/raft.h"
 
 namespace fettle::raft {
@@ -24,8 +23,7 @@ void Raft::on(const Read& input) {
 }
 
 void Raft::confirm_reads() {
-  const std::uint64_t round = reached(round_, [](const Progress& peer) { return peer.round; });
-  const std::uint64_t confirmed = FETTLE_MUTANT(raft_read_without_quorum) ? round_ : round;
+  const std::uint64_t confirmed = reached(round_, [](const Progress& peer) { return peer.round; });
   while (!reads_.empty() && reads_.front().round <= confirmed) {
     out_.reads.push_back({reads_.front().token, true, reads_.front().index});
     reads_.pop_front();

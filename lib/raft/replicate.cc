@@ -1,7 +1,6 @@
 // The leader's side of replication (thesis 3.5), commit by counting (3.6), and flow control.
 #include <algorithm>
 
-#include "base/check.h"
 #include "raft/quorum.h"
 #include "raft/raft.h"
 
@@ -155,17 +154,14 @@ std::uint64_t Raft::reached(std::uint64_t own, std::uint64_t (*of)(const Progres
   for (const ServerId& voter : voters_of(configuration())) {
     values.push_back(voter == config_.self ? own : of(progress_.at(voter)));
   }
-  if (FETTLE_MUTANT(raft_removed_leader_counts_itself) && !is_self_voter()) values.push_back(own);
   return reached_by_majority(std::move(values));
 }
 
 void Raft::maybe_commit() {
-  const bool eager = FETTLE_MUTANT(raft_leader_commits_own_before_durable);
-  const Index own = eager ? log_.last_index() : durable_;
-  const Index index{reached(own.value, [](const Progress& peer) { return peer.match.value; })};
+  const Index index{reached(durable_.value, [](const Progress& peer) { return peer.match.value; })};
   if (index <= commit_) return;
   const Term term = log_.at(index).term;
-  if (term != hard_.term && !FETTLE_MUTANT(raft_figure8)) {
+  if (term != hard_.term) {
     return say("does not commit " + std::to_string(index.value) + "^" + std::to_string(term.value) +
                " by counting: it is of an older term");
   }

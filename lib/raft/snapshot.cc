@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "raft/raft.h"
 
 namespace fettle::raft {
@@ -25,11 +24,9 @@ void Raft::on(const Compact& input) {
   const bool old = snapshot_ == nullptr || input.index <= snapshot_->meta.index;
   if (old || input.index > applied_) return say("compacts nothing: not a newer applied index");
   if (input.data.size() > kSnapshotBytesMax) return say("compacts nothing: it is too large");
-  const bool early = FETTLE_MUTANT(raft_snapshot_uncommitted_configuration);
-  const auto& in_force = early ? history_.newest() : history_.as_of(input.index);
+  const auto& in_force = history_.as_of(input.index);
   auto taken = std::make_shared<Snapshot>();
   taken->meta = {input.index, log_.at(input.index).term, in_force.configuration, in_force.index};
-  if (FETTLE_MUTANT(raft_snapshot_without_configuration)) taken->meta.configuration = {};
   taken->data = input.data;
   snapshot_ = std::move(taken);
   dirty().snapshot = snapshot_;
@@ -58,11 +55,7 @@ void Raft::receive(const Message& message, const SnapshotChunk& chunk) {
   heard_leader(message);
   const bool below = meta.index <= commit_ || log_.matches(meta.index, meta.term);
   const bool known = !history_.empty() && below;
-  if (known && FETTLE_MUTANT(raft_refuse_below_commit)) {
-    return emit(message.from, hard_.term, reply, When::Now);
-  }
-  const bool again = known && FETTLE_MUTANT(raft_install_truncates_committed);
-  if (!known || again) {
+  if (!known) {
     const bool whole = assemble(message.term, chunk);
     if (!whole) {
       const bool of_this = incoming_ && incoming_->meta == meta;

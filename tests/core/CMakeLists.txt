@@ -40,10 +40,11 @@ fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
 fettle_test(stop_table_test SOURCES repair/stop_table_test.cc LINKS fettle_core)
 fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core)
 
-# The random test proves that it finds planted defects, so it compiles its own executor.
+# The random test proves that it finds planted defects, so it compiles the executor that has them.
+# Through it, every full build checks that all planted defects still match the sources.
 fettle_test(executor_random_test
-  SOURCES act/executor_random_test.cc ${CMAKE_SOURCE_DIR}/lib/core/act/executor.cc LINKS fettle_base)
-target_compile_definitions(executor_random_test PRIVATE FETTLE_MUTANTS)
+  SOURCES act/executor_random_test.cc ${FETTLE_MUTANT_COPY}/lib/core/act/executor.cc LINKS fettle_base)
+target_link_libraries(executor_random_test PRIVATE fettle_mutant_options)
 set_target_properties(executor_random_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 
 # The stories against the core as it is shipped. ./dev test runs them only with their recordings.

@@ -16,9 +16,9 @@
 #include <iostream>
 #include <string_view>
 
-#include "base/check.h"
 #include "core/state/skipped.h"
 #include "tests/core/rewording.h"
+#include "tests/sim/mutants/switches.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core::recording {

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/check.h"
 #include "tests/raft/story.h"
+#include "tests/sim/mutants/switches.h"
 
 namespace fettle::raft::story {
 namespace {

@@ -1,21 +1,10 @@
 # fettle-sim: the pure parts once more, with planted defects that can be switched on by name, and
 # optimised under every preset so that a thousand seeds are quick.
-file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/core/*.cc)
-file(GLOB raft_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/raft/*.cc)
-file(GLOB group_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/lib/group/*.cc)
-add_library(fettle_core_mutants STATIC ${core_sources})
-add_library(fettle_raft_mutants STATIC ${raft_sources})
-add_library(fettle_group_mutants STATIC ${group_sources})
-foreach(library fettle_core_mutants fettle_raft_mutants fettle_group_mutants)
-  target_link_libraries(${library} PUBLIC fettle_options fettle_base)
-  target_compile_definitions(${library} PUBLIC FETTLE_MUTANTS)
-endforeach()
-
+fettle_mutant_library(core lib/core)
+fettle_mutant_library(raft lib/raft)
+fettle_mutant_library(group lib/group)
+fettle_mutant_library(gateway gateway)
 target_link_libraries(fettle_group_mutants PUBLIC fettle_core_mutants fettle_raft_mutants)
-
-file(GLOB gateway_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gateway/formats/*.cc
-  ${CMAKE_SOURCE_DIR}/gateway/protocol/*.cc ${CMAKE_SOURCE_DIR}/gateway/rules/*.cc)
-add_library(fettle_gateway_mutants STATIC ${gateway_sources})
 target_link_libraries(fettle_gateway_mutants PUBLIC fettle_core_mutants nlohmann_json::nlohmann_json)
 
 # The cases of --profile traffic are the benchmark's own.
@@ -55,8 +44,9 @@ target_link_options(fettle-sim PRIVATE
 # With little inlining, a debug build of these takes a little over half as long as with -O2.
 set(optimised $<$<CONFIG:Debug>:-O1>
   "$<$<AND:$<CONFIG:Debug>,$<CXX_COMPILER_ID:Clang>>:SHELL:-mllvm -inline-threshold=25>")
-fettle_precompile(fettle_sim_headers OURS ${FETTLE_STATE_HEADERS})
-target_compile_definitions(fettle_sim_headers PRIVATE FETTLE_MUTANTS)
+string(REPLACE ${CMAKE_SOURCE_DIR} ${FETTLE_MUTANT_COPY} state_headers "${FETTLE_STATE_HEADERS}")
+fettle_precompile(fettle_sim_headers OURS ${state_headers} INCLUDES ${FETTLE_MUTANT_INCLUDES})
+target_link_libraries(fettle_sim_headers PRIVATE fettle_mutant_options)
 target_compile_options(fettle_sim_headers PRIVATE ${optimised})
 foreach(target fettle_core_mutants fettle_raft_mutants fettle_group_mutants fettle_gateway_mutants
         fettle_noise fettle_fleets fettle-sim)

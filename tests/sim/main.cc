@@ -16,8 +16,8 @@
 #include <string>
 #include <vector>
 
-#include "base/check.h"
 #include "tests/sim/fleets/score.h"
+#include "tests/sim/mutants/switches.h"
 #include "tests/sim/noise/sweep.h"
 #include "tests/sim/triggers.h"
 #include "tests/sim/world.h"

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "base/check.h"
 #include "core/model/kind.h"
 #include "core/repair/own_playbooks.h"
+#include "tests/sim/mutants/switches.h"
 
 namespace fettle::core {
 

@@ -83,7 +83,7 @@ void Executor::on(Time now, const executor::Perform& event, Effects& out) {
     job->second.task.fence = std::max(job->second.task.fence, task.fence);
     return;
   }
-  const auto known = FETTLE_MUTANT(executor_journal_off) ? journal_.end() : journal_.find(key);
+  const auto known = journal_.find(key);
   if (known != journal_.end() && known->second.result) return tell(*known->second.result, true);
   const bool reborn = known != journal_.end();
   if (!reborn && full()) return tell(not_now("journal full"), false);
@@ -138,7 +138,7 @@ void Executor::begun_is_durable(Time now, const TaskKey& key, Effects& out) {
     drop_stale(key, out);
     return begin_next(now, resource, out);
   }
-  if (over(job.task, now) && !FETTLE_MUTANT(executor_deadline_only_when_heard)) {
+  if (over(job.task, now)) {
     return finish(job, too_late(), out);
   }
   job.phase = Phase::Acting;
@@ -164,7 +164,7 @@ void Executor::on(Time now, const executor::Inspected& event, Effects& out) {
     result.state = TaskState::Done;
     return finish(job, std::move(result), out);
   }
-  if (event.finding == Finding::CannotTell && !FETTLE_MUTANT(executor_doubt_taken_for_undone)) {
+  if (event.finding == Finding::CannotTell) {
     result.state = TaskState::InDoubt;
     if (result.text.empty()) result.text = "begun before a restart; its state does not tell";
     return finish(job, std::move(result), out);
@@ -273,10 +273,6 @@ void Executor::on(Time, const executor::Prune& event, Effects& out) {
 }
 
 bool Executor::stale(const Fence& fence) const {
-  if (FETTLE_MUTANT(executor_fence_ignored)) return false;
-  if (FETTLE_MUTANT(executor_fence_lower_accepted)) {
-    return fence.generation < generation_ || fence.term.value + 1 < term_.value;
-  }
   return std::tie(fence.generation, fence.term) < std::tie(generation_, term_);
 }
 
@@ -343,9 +339,6 @@ void Executor::journal_begun(Time now, Job& job, Effects& out) {
   job.reborn = false;
   job.write = write(
       JournalEntry{task.key, task.fence, task.action, task.resource, task.input, {}, now}, out);
-  if (!FETTLE_MUTANT(executor_act_before_begun_durable)) return;
-  job.phase = Phase::Acting;
-  out.push_back(executor::Act{task, Duration{0}});
 }
 
 /// Writes the result that closes the key; its answer follows once that is durable.

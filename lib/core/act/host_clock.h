@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/check.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -26,7 +25,7 @@ class HostClock {
   void heard(Time said, Time asked, Time now) {
     if (said < Time{} || said > kLatest || asked > now) return;
     passed(said, now);
-    const Duration ahead = said - (FETTLE_MUTANT(core_answers_way_not_counted) ? now : asked);
+    const Duration ahead = said - asked;
     if (ahead_ && ahead > *ahead_ && now - since_ < kKept) return;
     ahead_ = ahead;
     since_ = now;

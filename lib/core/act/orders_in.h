@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
 #include "core/model/task.h"
 #include "core/model/time.h"
 
@@ -40,7 +39,7 @@ class OrdersIn {
   std::vector<Order> ready(Time asked) {
     std::vector<Order> ready;
     for (auto at = waiting_.begin(); at != waiting_.end();) {
-      if (at->second.second > asked && !FETTLE_MUTANT(core_older_answer_counts)) {
+      if (at->second.second > asked) {
         ++at;
         continue;
       }

@@ -3,7 +3,6 @@
 #include <charconv>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "core/state/codec.h"
 
 namespace fettle::core {
@@ -70,8 +69,7 @@ std::uint64_t ClientTable::digest_of(const Command& command) {
         if constexpr (requires { one.by.clear(); }) one.by.clear();
       },
       asked);
-  std::string bytes = encode(asked, 1);  // the same at every level: a key outlasts a raise
-  return stable_hash(bytes.erase(0, FETTLE_MUTANT(core_key_misses_first_byte) ? 1 : 0));
+  return stable_hash(encode(asked, 1));  // the same at every level: a key outlasts a raise
 }
 
 std::optional<ClientAnswer> ClientTable::answered(const State& state, const std::string& text,
@@ -79,8 +77,8 @@ std::optional<ClientAnswer> ClientTable::answered(const State& state, const std:
   if (text.empty()) return std::nullopt;
   const Key key = read(text);
   const auto kept = state.clients.find(key.name);
-  if (kept != state.clients.end() && !FETTLE_MUTANT(core_client_key_ignored)) {
-    const bool same = kept->second.command == command || FETTLE_MUTANT(core_key_answers_for_all);
+  if (kept != state.clients.end()) {
+    const bool same = kept->second.command == command;
     if (same) return kept->second;
     return ClientAnswer{.ok = false,
                         .code = Code::Reused,
@@ -98,7 +96,7 @@ std::optional<ClientAnswer> ClientTable::answered(const State& state, const std:
   }
   // Whatever was forgotten is no newer than the oldest that is kept.
   const bool forgot = made_.size() >= kClientsKept && *key.made <= made_.begin()->first;
-  if (!key.again || !forgot || FETTLE_MUTANT(core_client_key_ignored)) return std::nullopt;
+  if (!key.again || !forgot) return std::nullopt;
   return ClientAnswer{.ok = false,
                       .code = Code::Conflict,
                       .text =

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <variant>
 
-#include "base/check.h"
 #include "core/cluster/kv.h"
 
 namespace fettle::core {
@@ -38,14 +37,11 @@ void drop_free_ones(State& state) {
 }  // namespace
 
 bool keeps_answer(const Command& command) {
-  if (FETTLE_MUTANT(lease_answer_kept)) return true;
   return !std::holds_alternative<command::LeaseGrant>(command) &&
          !std::holds_alternative<command::LeaseRenew>(command);
 }
 
-Duration lease_margin(Duration duration) {
-  return FETTLE_MUTANT(lease_given_away_early) ? Duration{0} : duration / kLeaseDrift;
-}
+Duration lease_margin(Duration duration) { return duration / kLeaseDrift; }
 
 Time lease_free_at(const Lease& lease) {
   return lease.renewed + lease.duration + lease_margin(lease.duration);
@@ -53,9 +49,8 @@ Time lease_free_at(const Lease& lease) {
 
 void forget_leases(State& state, bool no_holders) {
   state.leases.clear();
-  const bool wait = !no_holders && !FETTLE_MUTANT(lease_of_old_group_forgotten);
-  const Duration margin =
-      lease_margin(FETTLE_MUTANT(lease_of_old_group_short_margin) ? kLeaseMin : kLeaseMax);
+  const bool wait = !no_holders;
+  const Duration margin = lease_margin(kLeaseMax);
   state.leases_from = wait ? state.now + kLeaseMax + margin : Time{};
 }
 
@@ -90,8 +85,7 @@ ClientAnswer lease_grant(Applying& ap, const command::LeaseGrant& command) {
       return refused(Code::Refused, "there are " + std::to_string(kLeasesMax) + " leases already");
     }
   }
-  const bool again = found != state.leases.end() && FETTLE_MUTANT(lease_token_repeats);
-  const std::uint64_t token = again ? found->second.token : ap.index.value;
+  const std::uint64_t token = ap.index.value;
   state.leases.insert_or_assign(command.name,
                                 Lease{command.holder, command.duration, state.now, token});
   ap.happened({.kind = "lease.granted", .value = command.name, .reason = "to " + command.holder});
@@ -105,7 +99,6 @@ ClientAnswer lease_renew(Applying& ap, const command::LeaseRenew& command) {
                                        " under token " + std::to_string(command.token));
   }
   // Past its time it is still nobody else's: then it goes on.
-  if (FETTLE_MUTANT(lease_renewal_forgotten)) return {.text = "renewed", .number = lease->token};
   lease->renewed = std::max(lease->renewed, ap.state.now);
   return {.text = "renewed", .number = lease->token};
 }

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 std::uint32_t level_needed(const State& state, const LogEntry& entry) {
@@ -18,7 +16,6 @@ std::optional<std::string> why_not_level(const State& state, std::uint32_t level
   for (const auto& [name, facts] : state.members) {
     if (facts.role != MemberRole::Voter) continue;
     if (facts.incarnation.empty()) return needs + name + " has not said yet what it supports";
-    if (FETTLE_MUTANT(core_level_raised_early)) continue;
     if (facts.level < level) return needs + name + " supports " + std::to_string(facts.level);
   }
   return std::nullopt;

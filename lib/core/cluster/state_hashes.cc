@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <string>
 
-#include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
 
@@ -34,8 +33,7 @@ std::optional<std::uint64_t> majority_of(const State& state, const Hashes& hashe
         static_cast<std::size_t>(std::ranges::count_if(hashes, [&](const auto& other) {
           return other.second == one.second && is_voter(state, other.first);
         }));
-    const std::size_t enough = FETTLE_MUTANT(core_half_is_a_majority) ? 0 : 1;
-    if (alike * 2 >= voters_of(state) + enough) return one.second;
+    if (alike * 2 > voters_of(state)) return one.second;
   }
   return std::nullopt;
 }

@@ -4,7 +4,6 @@
 #include <cmath>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/engine_reading.h"
 
 namespace fettle::core {
@@ -103,11 +102,7 @@ bool CanarySpeed::crawls(const Sample& sample) {
   }
   const std::optional<double> theirs =
       most_peers_reach(peers, [](const Node& peer) { return peer.slowdown; });
-  double times = std::min(unexplained, node.slowdown / std::max(theirs.value_or(1), 1.0));
-  if (FETTLE_MUTANT(judge_slower_gpu_crawls)) {
-    times = took /
-            most_peers_reach(peers, [](const Node& peer) { return peer.fastest; }).value_or(took);
-  }
+  const double times = std::min(unexplained, node.slowdown / std::max(theirs.value_or(1), 1.0));
   node.judged = {Measurement::Of::Slowdown, times, 1, node.crawls ? kSlowAt : kCrawlsAt};
   node.crawls = theirs && sample.latency >= kCrawlsFrom && times >= node.judged.limit;
   const NodeConditions::Span span{sample.at - NodeConditions::kHostLag, sample.at + sample.latency};
@@ -229,7 +224,7 @@ bool CanarySpeed::are_all_slow() const {
     ++timed;
     if (node.spell.is_slow()) ++slow;
   }
-  return slow == timed && timed * 2 > nodes_.size() && !FETTLE_MUTANT(judge_all_slow_is_untold);
+  return slow == timed && timed * 2 > nodes_.size();
 }
 
 /// What follows the node's name; empty: there is no warning.

@@ -4,7 +4,6 @@
 
 #include <optional>
 
-#include "base/check.h"
 #include "core/detect/engine_reading.h"
 
 namespace fettle::core {
@@ -26,7 +25,6 @@ struct EngineCounters {
   /// While an engine reads a long prompt its heartbeat may rest, and its memory grows. A hung one
   /// may still reserve memory for new requests, and free it for those that leave.
   [[nodiscard]] bool moved_since(const EngineCounters& before) const {
-    if (FETTLE_MUTANT(judge_any_memory_is_progress) && memory != before.memory) return true;
     return heartbeat != before.heartbeat || (memory > before.memory && running == before.running);
   }
 };

@@ -6,7 +6,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/engine_reading.h"
 
 namespace fettle::core {
@@ -401,7 +400,7 @@ bool Judge::count_failure(ProbeState& probe, const Sample& sample, Outcome outco
   bump(probe.same);
   probe.latest = outcome;
 
-  const std::uint32_t fall = FETTLE_MUTANT(judge_one_failure_is_down) ? 1 : probe.spec.fall;
+  const std::uint32_t fall = probe.spec.fall;
   if (probe.failures < fall || may_pass_by(probe, sample)) return false;
   const bool down = probe.spec.affects == Affects::Down && probe.hard_failures >= fall;
   // A host knows when a fault has ended and only a warning sign is left.

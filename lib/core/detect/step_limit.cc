@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/engine_counters.h"
 #include "core/detect/requests/usual.h"
 
@@ -65,7 +64,6 @@ std::optional<Duration> StepLimit::estimated() const {
   constexpr double kStepSecondsMax = 3600;
   // One token takes seconds at most, and observed() has such steps.
   if (step_.from_slots && step_.prompt_tokens == 0) return Duration{0};
-  if (FETTLE_MUTANT(judge_any_step_is_quick)) return Duration{0};
   if (speed_.canaries.empty()) return std::nullopt;
   if (!step_.from_slots) return in_duration(speed_.prompts.explains(std::nullopt, has_memory_));
   // A late first token may have waited in a queue. No token is read slower than one is written.

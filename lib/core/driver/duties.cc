@@ -363,7 +363,7 @@ Duties::Effects Duties::tick(Time now) {
     raise_ = true;
     append(out, proposing(command::RaiseLevel{*level}));
   }
-  if (now - sent_ >= kAgainEvery && !FETTLE_MUTANT(core_orders_sent_once)) {
+  if (now - sent_ >= kAgainEvery) {
     sent_ = now;
     append(out, confirm(engine_.outstanding(), true));
   }

@@ -5,7 +5,6 @@
 // it up: or the more was written, the slower time would pass. Pure: the host's clock comes in.
 #pragma once
 
-#include "base/check.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -21,14 +20,13 @@ class EngineClock {
     binds_ = own;
     if (own && engine_now <= read(local)) return;
     engine_ = engine_now;
-    if (FETTLE_MUTANT(core_engine_time_runs_ahead) && local_.ns != 0) return;
     local_ = local;
   }
   /// Engine time by the host's clock `local`.
   Time read(Time local) const { return engine_ + (local - local_); }
   /// The newest entry is this member's own: no later one can be ahead of what it reads here. Before
   /// that another voter, which applied the last entry earlier, may be.
-  bool binds() const { return binds_ || FETTLE_MUTANT(core_new_leaders_time_binds); }
+  bool binds() const { return binds_; }
 
  private:
   Time engine_;

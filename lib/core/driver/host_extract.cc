@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/host_reports.h"
 #include "core/model/playbook_traits.h"
@@ -108,7 +107,6 @@ State without_nodes(const State& state, const std::string& host, Time now) {
                 .windows = state.windows,
                 .canary_deaths = state.canary_deaths,
                 .on_its_own = state.on_its_own.value_or(OnItsOwn{.host = host})};
-  if (FETTLE_MUTANT(core_host_forgets_freeze)) extract.freezes.clear();
   MemberFacts& own = extract.members[host] = {.name = host};
   if (state.members.contains(host)) own.allow = state.members.at(host).allow;
   extract.spec.own = state.spec.own;

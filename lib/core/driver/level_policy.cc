@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/model/host_probes.h"
 #include "core/model/spec/versioned_keys.h"
@@ -101,7 +100,7 @@ std::optional<std::string> why_no_raise(const State& state, std::uint32_t level)
       if (voter) return name + " is lost: start it, or remove it from the cluster";
     } else if (facts.incarnation.empty()) {
       return name + " has not said yet what it supports";
-    } else if (facts.level < level && !FETTLE_MUTANT(core_level_raised_early)) {
+    } else if (facts.level < level) {
       return name + " supports only level " + std::to_string(facts.level) + ": upgrade it";
     }
   }

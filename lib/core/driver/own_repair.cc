@@ -8,7 +8,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/check.h"
 #include "core/driver/host_extract.h"
 #include "core/health/history.h"
 #include "core/health/verdicts.h"
@@ -268,11 +267,10 @@ std::optional<TaskResult> OwnRepair::instead_of(const Task& task) const {
   const bool restarts = own_repair::begins_restart(task);
   if (!restarts && task.action != "unit.stop") return std::nullopt;
   const Duration led_for = led_ ? edges_.now() - since_ : Duration{0};
-  if (restarts && !saved_.journal.units.empty() && !FETTLE_MUTANT(core_own_restart_repeated) &&
+  if (restarts && !saved_.journal.units.empty() &&
       saved_.journal.covers(task, now(), led_for, edges_.opinions()))
     return own_repair::restarted_already(self_);
-  if (flag_option(task.input, "by_person") || FETTLE_MUTANT(core_leader_overrides_host_freeze))
-    return std::nullopt;
+  if (flag_option(task.input, "by_person")) return std::nullopt;
   for (const FreezeState& freeze : saved_.freezes) {
     if (freeze.service.empty() || freeze.service == text_option(task.input, "service"))
       return not_now(self_ + " is frozen until " + to_string(freeze.wall_until));

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/engine/members.h"
 
 namespace fettle::core {
@@ -63,7 +62,7 @@ std::string Reach::via(const std::string& agent, const std::string& own, std::si
   if (found == voters_.end()) return "";
   std::vector<std::string> ways(found->second.begin(), found->second.end());
   std::ranges::stable_partition(ways, [&](const std::string& voter) { return voter == own; });
-  return ways[FETTLE_MUTANT(core_always_the_same_way) ? 0 : turn % ways.size()];
+  return ways[turn % ways.size()];
 }
 
 }  // namespace fettle::core

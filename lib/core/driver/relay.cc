@@ -1,7 +1,5 @@
 #include "core/driver/relay.h"
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 AgentLinks Relay::up(const MemberFacts& agent) {
@@ -55,8 +53,6 @@ bool Relay::is_new(const std::string& peer) {
 
 bool Relay::connected(const std::string& peer) { return is_new(peer); }
 
-bool Relay::opened(const std::string& peer) {
-  return !FETTLE_MUTANT(core_leaders_new_link_unnoticed) && is_new(peer);
-}
+bool Relay::opened(const std::string& peer) { return is_new(peer); }
 
 }  // namespace fettle::core

@@ -2,8 +2,6 @@
 
 #include <tuple>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 std::string way_up(const std::map<std::string, Followed>& said, const std::string& now) {
@@ -12,7 +10,7 @@ std::string way_up(const std::map<std::string, Followed>& said, const std::strin
   };
   std::string best;
   for (const auto& [voter, word] : said) {
-    if (word.leader.empty() && !FETTLE_MUTANT(core_agent_stays_with_the_cut_off)) continue;
+    if (word.leader.empty()) continue;
     if (best.empty() || rank(voter, word) > rank(best, said.at(best))) best = voter;
   }
   return best;

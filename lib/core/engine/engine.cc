@@ -341,14 +341,13 @@ Index Engine::keep_only(Index last, const Survival& said) {
 
 std::optional<std::string> Engine::why_halt(Index index, const LogEntry& entry) const {
   const std::uint32_t level = level_needed(state_, entry);
-  if (level > supported_ && !FETTLE_MUTANT(core_level_beyond_applied)) {
+  if (level > supported_) {
     return "entry " + std::to_string(index.value) + ": " + beyond_level(level, supported_);
   }
   const auto* told = std::get_if<command::StateHash>(&entry.command);
   if (told == nullptr) return std::nullopt;
   const auto own = hashes_.find(told->index);
-  const auto most = FETTLE_MUTANT(core_leaders_state_is_right) ? std::optional(told->hash)
-                                                               : majority_hash(state_, *told);
+  const auto most = majority_hash(state_, *told);
   if (!most || own == hashes_.end() || own->second == *most) return std::nullopt;
   return "this member's state at index " + std::to_string(told->index.value) +
          " is not that of most members: it hashes to " + std::to_string(own->second) + ", not " +
@@ -382,8 +381,7 @@ std::vector<Effect> Engine::outstanding() const {
     if (step == nullptr) continue;
     for (const TaskProgress& part : step->tasks) {
       if (part.state != TaskState::Open) continue;
-      const bool stops = step->means.interruptible || FETTLE_MUTANT(core_restart_cut_short);
-      if (run.cancelling && !is_halfway(run) && stops) {
+      if (run.cancelling && !is_halfway(run) && step->means.interruptible) {
         effects.emplace_back(effect::Cancel{part.task.key, part.task.fence, run.cancel_reason});
         continue;
       }
@@ -447,7 +445,7 @@ std::uint64_t Engine::digest() const {
 
 Status Engine::check(const Command& command, const std::string& client) const {
   FETTLE_CHECK(check_client(client));
-  return FETTLE_MUTANT(core_unusable_applied) ? Status{} : check_usable(command);
+  return check_usable(command);
 }
 
 Status Engine::check_room(const Command& command) const {
@@ -464,15 +462,7 @@ Status Engine::check_room(const Command& command) const {
                               ": apply a smaller spec, or delete keys of the store");
 }
 
-std::string Engine::save() const {
-  const bool no_clients = FETTLE_MUTANT(core_client_table_not_in_snapshot);
-  const bool no_outbox = FETTLE_MUTANT(core_outbox_not_in_snapshot);
-  if (!no_clients && !no_outbox) return encode(state_);
-  State partial = state_;
-  if (no_clients) partial.clients.clear();
-  if (no_outbox) partial.outbox.clear();
-  return encode(partial);
-}
+std::string Engine::save() const { return encode(state_); }
 
 Status Engine::load(std::string_view bytes) {
   State head;

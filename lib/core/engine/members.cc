@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/cluster/lease.h"
 #include "core/cluster/member_keys.h"
 #include "core/cluster/state_hashes.h"
@@ -37,7 +36,6 @@ LivenessNews take_liveness(State& state, const std::vector<command::MemberLost>&
                            const std::vector<std::string>& back) {
   LivenessNews news;
   for (const std::string& name : back) {
-    if (FETTLE_MUTANT(core_lost_member_stays_lost)) break;
     if (state.lost.erase(name) > 0) news.back.push_back(name);
   }
   for (const command::MemberLost& one : lost) {
@@ -224,7 +222,7 @@ void keep_only(Applying& ap, const Survival& said) {
   const std::string& survivor = said.survivor;
   const std::uint64_t ahead = generations_ahead(state, said);
   state.generation += ahead;
-  const std::uint64_t skipped = FETTLE_MUTANT(core_numbers_repeat) ? 0 : kNumbersSkipped * ahead;
+  const std::uint64_t skipped = kNumbersSkipped * ahead;
   const bool kept = !state.revisions.empty() && state.revisions.back().number == state.revision;
   for (std::uint64_t* number : {&state.next_run, &state.next_incident, &state.revision}) {
     *number += skipped;

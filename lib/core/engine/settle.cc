@@ -93,7 +93,7 @@ auto or_first(const Names& names, typename Names::const_iterator next) {
 /// More ask for a decision than one entry may weigh: first those of which something is new.
 void weigh_some(Applying& ap, Queue& queue, const std::vector<std::string>& waiting) {
   std::size_t work = 0;
-  const std::size_t most = ap.bounds.weighed + (FETTLE_MUTANT(core_one_more_weighed) ? 1 : 0);
+  const std::size_t most = ap.bounds.weighed;
   while (work < most && !queue.told.empty()) {
     const auto next =
         queue.told.extract(or_first(queue.told, queue.told.upper_bound(queue.last_told)));
@@ -107,7 +107,7 @@ void weigh_some(Applying& ap, Queue& queue, const std::vector<std::string>& wait
     queue.last = *or_first(waiting, std::ranges::upper_bound(waiting, queue.last));
     work += take(ap, queue.last);
   }
-  if (queue.left > 0 && !FETTLE_MUTANT(core_turn_is_taken)) queue.left += newcomers_max;
+  if (queue.left > 0) queue.left += newcomers_max;
 }
 
 /// False: only some of its nodes were weighed.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/canaries.h"
 #include "core/health/canary_hints.h"
@@ -64,23 +63,22 @@ bool replace_lookers(Applying& ap, const ServiceSpec& service, const std::string
   node.on_site = std::move(now.on_site);
   if (node.watch_revision == 0) {
     node.watch_revision = ap.index.value;
-    if (!FETTLE_MUTANT(core_old_watch_counted)) node.opinions.clear();
+    node.opinions.clear();
     ap.state.joined.erase(name);
     take_turns(ap, service, name);
     return false;
   }
   auto& joined = ap.state.joined[name];
-  const bool keeps = FETTLE_MUTANT(core_dead_members_opinions_counted);
   for (const auto& [member, places] : before) {
     if (after.contains(member)) continue;
-    if (!keeps) node.opinions.erase(member);
+    node.opinions.erase(member);
     joined.erase(member);
   }
   for (const auto& [member, places] : after) {
     const auto old = before.find(member);
     if (old != before.end() && old->second == places) continue;
     joined[member] = ap.index.value;
-    if (!keeps) node.opinions.erase(member);
+    node.opinions.erase(member);
   }
   if (joined.empty()) ap.state.joined.erase(name);
   ap.touched.insert(node.service);
@@ -144,8 +142,7 @@ void reassign(Applying& ap) {
 
 const std::vector<std::string>& lookers_from(const NodeState& node, From from) {
   static const std::vector<std::string> kNobody;
-  const bool anybody = FETTLE_MUTANT(core_anybodys_word_counts);
-  if (!is_on_site(from) || anybody) return node.observers;
+  if (!is_on_site(from)) return node.observers;
   const auto found = node.on_site.find(from);
   return found == node.on_site.end() ? kNobody : found->second;
 }
@@ -183,7 +180,7 @@ bool finds_it_well(const ServiceSpec& service, const NodeState& node, const std:
     const ClassOpinion* said = find_answer(held->second, probe.question());
     if (said == nullptr || is_bad(said->grade)) return false;
     const bool well = said->grade == Verdict::Healthy || said->outcome == Outcome::Nothing;
-    return (well || said->blind) && (!said->calls || FETTLE_MUTANT(core_call_unheard));
+    return (well || said->blind) && !said->calls;
   });
 }
 
@@ -203,7 +200,7 @@ bool is_suspected(const NodeState& node) {
 void take_turns(Applying& ap, const ServiceSpec& service, const std::string& name) {
   if (!asks_from(service, From::Turn)) return;
   NodeState& node = ap.state.nodes.at(name);
-  const bool suspected = is_suspected(node) && !FETTLE_MUTANT(core_suspicion_asks_nobody);
+  const bool suspected = is_suspected(node);
   const bool in_turn =
       !suspected && std::ranges::all_of(node.observers, [&](const std::string& observer) {
         return finds_it_well(service, node, observer);

@@ -4,7 +4,6 @@
 #include <optional>
 #include <vector>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
@@ -73,7 +72,7 @@ void tell_unsent(Applying& ap, const ServiceSpec& service, const Hosts& hosts,
       return why.empty() ? "" : " does not send to " + name + ": " + why;
     });
   }
-  if (!unsent || FETTLE_MUTANT(core_unsent_not_told)) {
+  if (!unsent) {
     node.unsent_since = Time{};
     return close_trouble(ap, about(Trouble::Unsent, name),
                          "nothing keeps requests from " + name + " now");

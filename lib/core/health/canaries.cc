@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/assignment.h"
 #include "core/health/standing.h"
@@ -202,8 +201,7 @@ void watch_silence(const State& state, const ServiceSpec& service, NodeState& no
   const auto engine = node.answers.find({FaultClass::Progress, From::Turn});
   const bool goes_on = engine != node.answers.end() && engine->second.verdict == Verdict::Healthy;
   const bool alone = node.canary.how == CanaryStand::How::Silent && all != state.canaries.end() &&
-                     all->second.passes > 0 && !goes_on &&
-                     !FETTLE_MUTANT(core_users_outweigh_canaries);
+                     all->second.passes > 0 && !goes_on;
   if (!alone) {
     node.mute = false;
     node.mute_at = kNever;
@@ -219,7 +217,7 @@ void watch_silence(const State& state, const ServiceSpec& service, NodeState& no
 Answer beside_others(const State& state, const ServiceSpec& service, const std::string& name,
                      Answer canary) {
   const NodeState& node = state.nodes.at(name);
-  if (!is_bad(canary.verdict) || FETTLE_MUTANT(core_canary_alone_is_down)) {
+  if (!is_bad(canary.verdict)) {
     return canary;
   }
   if (is_not_taken(state, service, node)) return {Verdict::Healthy, Outcome::Pass, canary.votes};

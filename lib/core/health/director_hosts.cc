@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/model/allow.h"
 
 namespace fettle::core {
@@ -12,7 +11,7 @@ std::vector<std::string> director_hosts(const State& state, const ServiceSpec& s
   if (!service.traffic.hosts.empty()) return service.traffic.hosts;
   std::vector<std::string> hosts;
   for (const auto& [name, facts] : state.members) {
-    const bool may = facts.role == MemberRole::Voter || FETTLE_MUTANT(core_agents_own_directors);
+    const bool may = facts.role == MemberRole::Voter;
     if (may && allows(facts.allow, service.traffic.allow, service.traffic.place))
       hosts.push_back(name);
   }

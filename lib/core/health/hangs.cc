@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/assignment.h"
 #include "core/health/hang_limit.h"
 #include "core/health/host_reports.h"
@@ -78,9 +77,7 @@ bool only_blocks(const State& state, const ServiceSpec& service, const NodeState
   return std::ranges::all_of(node.answers, [&](const auto& entry) {
     const auto& [question, answer] = entry;
     if (question.from != From::Each || answer.verdict != Verdict::Down) return true;
-    if (FETTLE_MUTANT(core_lost_host_is_stalled)) return true;
-    if (is_stalled(node) && !FETTLE_MUTANT(core_ending_stall_is_down))
-      return !quorum_fails_otherwise(state, service, node, question);
+    if (is_stalled(node)) return !quorum_fails_otherwise(state, service, node, question);
     return quorum_finds(state, service, node, question, &Findings::accepted);
   });
 }
@@ -89,7 +86,7 @@ bool only_blocks(const State& state, const ServiceSpec& service, const NodeState
 bool health_path_waits(const State& state, const ServiceSpec& service, const std::string& name,
                        Pending pending) {
   const NodeState& node = state.nodes.at(name);
-  if (state.level < kGateNoHarm || FETTLE_MUTANT(core_blocked_health_is_down)) return false;
+  if (state.level < kGateNoHarm) return false;
   const bool requests_run = pending == Pending::Unknown
                                 ? is_stalled(node) || witness_of(state, name).waits
                                 : pending != Pending::None;
@@ -117,16 +114,13 @@ bool canary_waits(const State& state, const ServiceSpec& service, const NodeStat
         count_finding(node, kCanary, &Findings::host_cause) > 0)
       return true;
     // A long prompt slows the canary down. Only users' responses show the node's own speed.
-    const bool users_silent = no_harm && answer_to(node, kUsers).cause != Outcome::Crawls &&
-                              !FETTLE_MUTANT(core_long_prompt_is_a_crawl);
+    const bool users_silent = no_harm && answer_to(node, kUsers).cause != Outcome::Crawls;
     return pending != Pending::None && (users_silent || a_canary_waits(node));
   }
   // Counters that move show a request that passed by the load balancer.
   const bool works = answer_to(node, kProgress).verdict == Verdict::Healthy;
-  const bool loads =
-      no_harm && is_working(state, service, node) && !FETTLE_MUTANT(core_abandoned_load_is_down);
-  return cause == Outcome::Timeout && (pending != Pending::None || works || loads) &&
-         !FETTLE_MUTANT(core_waiting_is_a_hang);
+  const bool loads = no_harm && is_working(state, service, node);
+  return cause == Outcome::Timeout && (pending != Pending::None || works || loads);
 }
 
 /// The probes that would make the node down may only wait behind its work.
@@ -153,7 +147,7 @@ Duration hang_after_of(const ServiceSpec& service) {
 }
 
 bool is_working(const State& state, const ServiceSpec& service, const NodeState& node) {
-  if (state.level < kGateNoDeadEnd || FETTLE_MUTANT(core_compilation_is_a_hang)) return false;
+  if (state.level < kGateNoDeadEnd) return false;
   const bool prepares = count_finding(node, kProcess, &Findings::preparing) > 0;
   if (state.level < kGateActivity) return prepares && !longest_prefill_of(service);
   const ActivityReport activity = activity_of(state, node);
@@ -216,7 +210,6 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
                ? "it has work, and its counters have stopped"
                : "its processes have work, and use neither CPU nor GPU";
   }
-  if (FETTLE_MUTANT(core_hung_requests_prove_nothing) && node.hung_at > state.now) return "";
   if (node.hung_at <= state.now) return "nothing has moved there for `hang_after`";
   if (works || pending_at(state, name) != Pending::Hung) return "";
   return state.level >= kGateNoDeadEnd ? "its requests have stood still for too long"
@@ -230,19 +223,16 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   const bool down = worst.verdict == Verdict::Down;
   const bool silent = down && worst.cause == Outcome::Timeout;
   const Pending pending = down ? pending_at(state, name) : Pending::Unknown;
-  if (!silent || activity_of(state, node).is == Activity::Progress ||
-      (pending == Pending::Running && !FETTLE_MUTANT(core_hang_timer_ignores_requests))) {
+  if (!silent || activity_of(state, node).is == Activity::Progress || pending == Pending::Running) {
     node.hung_at = kNever;
   } else if (node.hung_at == kNever) {
-    if (!FETTLE_MUTANT(core_hang_timer_never_ends))
-      node.hung_at = state.now + hang_after_of(service);
+    node.hung_at = state.now + hang_after_of(service);
   }
   const bool users_wait = !down && node.convicted == Conviction::Stalled;
   // The proof lasts although the requests are ended meanwhile.
   const bool proven = users_wait && state.level >= kGateNoDeadEnd &&
                       node.canary.how != CanaryStand::How::Passes &&
-                      (node.verdict == Verdict::Down || is_hung(state, service, name)) &&
-                      !FETTLE_MUTANT(core_stall_by_users_never_ends);
+                      (node.verdict == Verdict::Down || is_hung(state, service, name));
   const bool by_users = users_wait && !proven;
   if (proven) worst.verdict = Verdict::Down;
   const bool stalled =
@@ -302,13 +292,10 @@ Time quiet_until(const NodeState& node, const Incident& incident) {
 bool may_be_loading(const State& state, const NodeState& node) {
   const ServiceSpec* service = find_service(state.spec, node.service);
   if (state.level < kGateProofOfHang || service == nullptr) return false;
-  if (is_convicted(node) && FETTLE_MUTANT(core_unavailable_node_restarted)) return false;
   if (is_convicted(node)) return node.convicted == Conviction::Unavailable;
   if (answer_to(node, node.cause_of).verdict == Verdict::Healthy) return true;
-  const bool has_passed =
-      state.level >= kGateNoDeadEnd &&
-      quorum_finds(state, *service, node, node.cause_of, &Findings::has_served) &&
-      !FETTLE_MUTANT(core_503_is_always_loading);
+  const bool has_passed = state.level >= kGateNoDeadEnd &&
+                          quorum_finds(state, *service, node, node.cause_of, &Findings::has_served);
   return says_503(state, *service, node) && !has_passed && !node.start.served;
 }
 

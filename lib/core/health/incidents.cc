@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/agreement.h"
 #include "core/health/assignment.h"
 #include "core/health/at_directors.h"
@@ -37,7 +36,7 @@ void drop_old_incidents(Applying& ap) {
   while (state.incidents.size() > ap.bounds.incidents) {
     const auto rows = state.incidents.rows();
     const auto over = std::ranges::find_if(rows, [&](const IncidentRow& incident) {
-      const bool read = incident.relapse_until > state.now && !FETTLE_MUTANT(core_relapse_dropped);
+      const bool read = incident.relapse_until > state.now;
       return incident.resolved && !incident.paged && !read;
     });
     if (over == rows.end()) return;
@@ -115,7 +114,7 @@ void date(const State& state, Incident& incident, const NodeState& node) {
 /// The incident that a fault now continues, or null. What somebody does on purpose is no part of a
 /// real fault, nor the other way round.
 Incident* to_continue(State& state, std::optional<IncidentId> last, bool planned) {
-  if (!last || FETTLE_MUTANT(core_relapse_opens_another_incident)) return nullptr;
+  if (!last) return nullptr;
   const auto found = state.incidents.find(*last);
   if (found == state.incidents.end() || state.now >= found->second.relapse_until) return nullptr;
   return found->second.planned == planned ? &found->second : nullptr;

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/check.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
 
@@ -71,7 +70,7 @@ void settle_observed(State& state, const std::string& node) {
     const auto sick = seen.sick.find(node);
     if (sick == seen.sick.end()) continue;
     const Time late = sick->second + kWellAnyway;
-    if (state.now <= late || FETTLE_MUTANT(core_well_at_last_is_in_vain)) ++seen.in_vain;
+    if (state.now <= late) ++seen.in_vain;
     seen.sick.erase(sick);
   }
 }

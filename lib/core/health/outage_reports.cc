@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 
@@ -68,7 +67,7 @@ Duration reported_outage_age(const State& state, const std::string& service) {
 }
 
 bool is_balancer_down(const State& state, const DirectorView& view) {
-  const bool typed = state.level >= kGateTypedCauses && !FETTLE_MUTANT(core_balancer_down_by_words);
+  const bool typed = state.level >= kGateTypedCauses;
   return typed ? view.down : view.problem.contains(" is down: ");
 }
 

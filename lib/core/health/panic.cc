@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/serving.h"
 #include "core/state/wording.h"
 
@@ -81,7 +80,6 @@ Time panic_due(const PanicWatch& panic) { return panic.on ? panic.newest + kPani
 std::optional<Hold> panic_hold(const State& state, const std::string& service) {
   const auto panic = state.panics.find(service);
   if (panic == state.panics.end() || !panic->second.on) return std::nullopt;
-  if (FETTLE_MUTANT(core_panic_overlooked)) return std::nullopt;
   return Hold{Rule::Panic, panic->second.reason, panic_due(panic->second)};
 }
 
@@ -89,7 +87,6 @@ std::optional<Hold> one_repair_hold(const State& state, const std::string& name)
   const std::string& service = state.nodes.at(name).service;
   const auto panic = state.panics.find(service);
   if (panic == state.panics.end() || !panic->second.careful) return std::nullopt;
-  if (FETTLE_MUTANT(core_all_repaired_at_once)) return std::nullopt;
   for (const Run& run : open_runs(state)) {
     if (concerns(run, name)) continue;
     const StepProgress* step = step_of(run);

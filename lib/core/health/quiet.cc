@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/at_directors.h"
 #include "core/health/liveness.h"
 #include "core/state/in_place.h"
@@ -30,7 +29,7 @@ constexpr const char* kNode = "node/";
 constexpr const char* kService = "service/";
 
 bool is_silenced_as(const State& state, const char* kind, const std::string& name) {
-  if (state.silences.empty() || FETTLE_MUTANT(core_silence_ignored)) return false;
+  if (state.silences.empty()) return false;
   return state.silences.contains(name) || state.silences.contains(kind + name);
 }
 
@@ -81,7 +80,6 @@ std::optional<Hold> window_hold(const State& state, const std::string& node) {
     const WindowSpec* window = find_window(state, name);
     if (window == nullptr) continue;
     if (std::ranges::find(window->nodes, node) == window->nodes.end()) continue;
-    if (FETTLE_MUTANT(core_window_ignored)) continue;
     return Hold{Rule::Maintenance,
                 "the maintenance window " + name + " is open until " + to_string(open.wall_until),
                 open.until};
@@ -163,7 +161,7 @@ bool is_hushed(const State& state, const Incident& incident) {
       node != state.nodes.end() && (is_planned_stop(node->second) || node->second.intended_stop);
   const bool planned = by_person || stopped || is_restarting_in_place(state, incident.node) ||
                        is_planned_work(state, incident);
-  return (planned && !FETTLE_MUTANT(core_planned_work_pages)) || is_quiet(state, incident.node);
+  return planned || is_quiet(state, incident.node);
 }
 
 }  // namespace fettle::core

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
@@ -57,7 +56,7 @@ bool serves_nobody(Standing standing) {
 }
 
 bool Witness::against(Standing standing) const {
-  if (answers && !FETTLE_MUTANT(core_answers_overlooked)) return false;
+  if (answers) return false;
   return fails || (waits && standing == Standing::Silent);
 }
 
@@ -99,10 +98,8 @@ Pending pending_at(const State& state, const std::string& node) {
   };
   if (service == nullptr ||
       std::cmp_less(views, std::ranges::count_if(director_hosts(state, *service), may_send))) {
-    if (!FETTLE_MUTANT(core_unseen_requests_are_none)) said.insert(Pending::Unknown);
+    said.insert(Pending::Unknown);
   }
-  if (FETTLE_MUTANT(core_one_host_proves_hang) && said.contains(Pending::Hung))
-    return Pending::Hung;
   for (const Pending first : {Pending::Running, Pending::Unknown, Pending::Hung, Pending::None}) {
     if (said.contains(first)) return first;
   }
@@ -110,18 +107,15 @@ Pending pending_at(const State& state, const std::string& node) {
 }
 
 Conviction conviction_of(const State& state, const ServiceSpec& service, const std::string& node) {
-  if (service.traffic.kind.empty() || FETTLE_MUTANT(core_conviction_ignored))
-    return Conviction::None;
+  if (service.traffic.kind.empty()) return Conviction::None;
   std::optional<Conviction> strongest;
   bool serving = false;
   each_view(state, node, [&](const ServerView& server) {
-    serving = serving || (server.serving && !FETTLE_MUTANT(core_serving_node_convicted));
+    serving = serving || server.serving;
     strongest = std::max(strongest.value_or(Conviction::None), server.convicted);
   });
-  if (FETTLE_MUTANT(core_conviction_lost_with_host) && !strongest) return Conviction::None;
   const NodeState& known = state.nodes.at(node);
-  const bool ended = state.level >= kGateNoHarm && is_gone(known) &&
-                     !FETTLE_MUTANT(core_conviction_outlives_process);
+  const bool ended = state.level >= kGateNoHarm && is_gone(known);
   return serving ? Conviction::None
                  : strongest.value_or(ended ? Conviction::None : known.convicted);
 }

@@ -5,7 +5,6 @@
 #include <map>
 #include <utility>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/assignment.h"
 #include "core/health/host_reports.h"
@@ -169,7 +168,7 @@ void follow_headway(const State& state, const ServiceSpec& service, NodeState& n
 
 /// A new version has not served before, and an operator's work may hold a start up on purpose.
 bool is_usual_start(const State& state, const NodeState& node) {
-  const bool seen = node.start.sight != Sight::None || FETTLE_MUTANT(core_unseen_start_hangs);
+  const bool seen = node.start.sight != Sight::None;
   return node.proven && seen && !node.work && !needs_more_than_restart(node) &&
          open_rollout(state, node.service) == nullptr;
 }
@@ -214,9 +213,8 @@ void follow_hang(Applying& ap, NodeState& node, const Processes& processes) {
   Time idle_ends = kNever;
   if (idle) {
     start.idle_since = std::min(start.idle_since, now - kIdleStartFor);
-    const Duration longest = FETTLE_MUTANT(core_good_start_forgotten) ? Duration{0} : start.longest;
-    idle_ends =
-        std::max(now, start_hangs_at(start.began, start.idle_since, longest, start.hung_restarts));
+    idle_ends = std::max(
+        now, start_hangs_at(start.began, start.idle_since, start.longest, start.hung_restarts));
   }
   start.spins = spin_ends < idle_ends;
   start.hangs_at = std::min(spin_ends, idle_ends);

@@ -2,7 +2,6 @@
 
 #include <array>
 
-#include "base/check.h"
 #include "core/health/incidents.h"
 #include "core/state/wording.h"
 
@@ -22,7 +21,7 @@ std::string to_string(Trouble trouble) {
                                  "steer",   "lacks", "masters",   "member",   "unsent",
                                  "budget",  "state", "canary",    "diverted", "host",
                                  "differs", "slow",  "discovery", "given_up", "losses"};
-  return FETTLE_WORD(kWords.at(static_cast<std::size_t>(trouble)));
+  return kWords.at(static_cast<std::size_t>(trouble));
 }
 
 IncidentId open_service_incident(Applying& ap, const std::string& service, const std::string& value,

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/agreement.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/assignment.h"
@@ -351,8 +350,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   // What fewer than a quorum see only keeps up a fault that probes have found. Without one, it
   // neither hides a conviction nor takes the node down. A stall counts only for its own probe.
   const bool same_stall =
-      was_stalled && (ap.state.level < kGateNoHarm || whole.question == node.cause_of ||
-                      FETTLE_MUTANT(core_stall_lends_its_quorum));
+      was_stalled && (ap.state.level < kGateNoHarm || whole.question == node.cause_of);
   const bool found_by_probes = (was_down || same_stall) && node.cause_of != kUsers;
   const bool needs_quorum =
       ap.state.level >= kGateNoDeadEnd && !whole.by_quorum && !found_by_probes;
@@ -385,7 +383,7 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   const bool late = worst.verdict == Verdict::Down && worst.cause == Outcome::Timeout;
   // Without a quorum's view of now it stays what it was: absence makes nothing worse.
   if (whole.by_quorum) node.busy = witness.answers;
-  node.busy = node.busy && late && !FETTLE_MUTANT(core_busy_is_down);
+  node.busy = node.busy && late;
   if (node.busy) worst.verdict = Verdict::Degraded;
   if (!whole.by_quorum && node.verdict != Verdict::Unknown) {
     const Verdict before = is_stalled(node) && !needs_quorum ? Verdict::Down : node.verdict;

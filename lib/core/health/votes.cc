@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "base/check.h"
 #include "core/health/assignment.h"
 #include "core/health/liveness.h"
 
@@ -30,7 +29,7 @@ bool has_no_vote(const NodeState& node, const std::string& member, const Questio
   if (said == nullptr || is_bad(said->grade)) return false;
   const bool blind = said->blind && question.from != From::Each;
   const bool nothing = said->grade == Verdict::Unknown && said->outcome == Outcome::Nothing;
-  return blind || (nothing && !FETTLE_MUTANT(core_nothing_to_see_is_a_vote));
+  return blind || nothing;
 }
 
 }  // namespace
@@ -54,8 +53,8 @@ std::vector<std::string> voters_on(const NodeState& node, const Question& questi
 
 std::size_t quorum_of(const State& state, const ServiceSpec& service, const NodeState& node,
                       const Question& question) {
-  if (FETTLE_MUTANT(core_quorum_of_one) || question.from == From::Host) return 1;
-  const bool only_live = state.level >= kGateWhatIsLeft && !FETTLE_MUTANT(core_lost_member_votes);
+  if (question.from == From::Host) return 1;
+  const bool only_live = state.level >= kGateWhatIsLeft;
   const bool lone = is_on_site(question.from) ||
                     (only_live ? live_count(state) : state.members.size()) == 1 ||
                     service.observers == 1 || service.nodes.at(node.place).follows_container;
@@ -92,7 +91,7 @@ Answer count_votes(const NodeState& node, const Question& question, std::size_t 
     const bool partial =
         question.from == From::Host && opinion->blind && opinion->grade == Verdict::Degraded;
     if (partial && answer_to(node, question).verdict == Verdict::Down) continue;
-    const bool silent = opinion->late && (waits || FETTLE_MUTANT(core_late_look_is_silence));
+    const bool silent = opinion->late && waits;
     const Verdict grade = silent ? Verdict::Down : opinion->grade;
     const Outcome outcome = silent ? Outcome::Timeout : opinion->outcome;
     if (grade == Verdict::Healthy) ++healthy;

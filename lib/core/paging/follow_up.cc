@@ -5,7 +5,6 @@
 #include <set>
 #include <vector>
 
-#include "base/check.h"
 #include "core/health/incidents.h"
 #include "core/health/outages.h"
 #include "core/health/quiet.h"
@@ -29,7 +28,7 @@ using Page = std::pair<const IncidentId, std::set<IncidentId>>;
 bool waits_for_somebody(const State& state, IncidentId id) {
   const Incident& incident = state.incidents.at(id);
   if (incident.resolved_at || need_of(state, incident).at == kNever) return false;
-  return !is_acknowledged(state, incident) || FETTLE_MUTANT(core_acknowledged_page_repeated);
+  return !is_acknowledged(state, incident);
 }
 
 /// Of a node that only crashes again and again people hear when it has served for long enough.
@@ -160,7 +159,7 @@ ClientAnswer closes_itself(IncidentId id, const std::string& why) {
 ClientAnswer resolve_of_node(Applying& ap, const Incident& incident, const std::string& why) {
   const std::string name = incident.node;
   const NodeState& node = ap.state.nodes.at(name);
-  if (is_bad(node.verdict) && !FETTLE_MUTANT(core_standing_fault_closed)) {
+  if (is_bad(node.verdict)) {
     return closes_itself(incident.id, name + " is " + std::string(to_string(node.verdict)));
   }
   if (node.admin != Admin::InService && node.owner == Owner::Fettle) {

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/health/quiet.h"
 #include "core/model/gates.h"
@@ -115,7 +114,7 @@ bool is_needed(const State& state, const Alert& alert) {
 void give_up_receiver(Applying& ap, const std::string& key, const std::string& reason) {
   Alert& alert = ap.state.outbox.at(key);
   const bool beats = alert.purpose == Purpose::Heartbeat;
-  if (beats && !FETTLE_MUTANT(core_heartbeat_wakes_people)) return drop(ap, key, reason);
+  if (beats) return drop(ap, key, reason);
   const bool all_asked = alert.receivers >= receivers_of_pages(ap.state.spec).size();
   const bool may_have_arrived = alert.unanswered > 0;
   const bool enough = all_asked && may_have_arrived && !is_needed(ap.state, alert);
@@ -138,7 +137,7 @@ void not_sent(Applying& ap, const std::string& key, bool refused, const std::str
   alert.due = ap.state.now;
   // One voter alone may have an old secret; what all are refused is a mistake in the spec.
   if (alert.refused >= voters) return give_up_receiver(ap, key, reason);
-  if (alert.not_sent % voters != 0 && !FETTLE_MUTANT(core_one_member_alone_tells)) return;
+  if (alert.not_sent % voters != 0) return;
   const auto rounds = static_cast<std::uint32_t>(alert.not_sent / voters);
   const bool beats = alert.purpose == Purpose::Heartbeat;  // the next one is the next try
   const bool has_late_rounds = is_notice(alert) && ap.state.level >= kGateLateRounds;
@@ -157,7 +156,6 @@ void unanswered(Applying& ap, const std::string& key, const std::string& reason)
   const bool beats = alert.purpose == Purpose::Heartbeat;
   if (pause >= kRepeats.size() || beats) return give_up_receiver(ap, key, reason);
   alert.due = ap.state.now + kRepeats.at(pause);
-  if (FETTLE_MUTANT(core_unanswered_sent_again_at_once)) alert.due = ap.state.now;
 }
 
 /// The first failure at a receiver is an event; `status` shows it until a message gets out.

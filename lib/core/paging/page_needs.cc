@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
@@ -30,7 +29,7 @@ Need need_of_node(const State& state, const Incident& incident) {
   const auto found = state.nodes.find(incident.node);
   if (found == state.nodes.end()) return {};
   const NodeState& node = found->second;
-  const bool loop = crash_loop(incident) && !FETTLE_MUTANT(core_crash_loop_not_told);
+  const bool loop = crash_loop(incident);
   const bool traffic = gets_traffic(state, incident.node);
   const bool down = node.verdict == Verdict::Down;
   const bool stands_by = node.role == NodeRole::Standby;
@@ -41,14 +40,13 @@ Need need_of_node(const State& state, const Incident& incident) {
             .at = incident.since + state.spec.route.warn_after};
   need.at = std::max(need.at, quiet_until(node, incident));
   if (state.level >= kGateNoDeadEnd && node.verdict == Verdict::Degraded &&
-      fails_users_in_traffic(state, incident.node) &&
-      !FETTLE_MUTANT(core_stuck_in_traffic_untold)) {
+      fails_users_in_traffic(state, incident.node)) {
     need.at = std::min(need.at, incident.since + kTimeToLeaveTraffic);
   }
   if (down && hangs_for_good(state, incident.node)) need.at = std::min(need.at, state.now);
   const bool lasts = down && needs_more_than_restart(node);
   if (hurts || lasts) need.at = incident.since + kTimeToAct;
-  if (loop || FETTLE_MUTANT(core_every_fault_pages_at_once)) need.at = state.now;
+  if (loop) need.at = state.now;
   const bool in_vain =
       down && state.level >= kGateKeepTrying && failed_restarts(incident) >= kRestartsInVainMax;
   if (in_vain) need.at = std::min(need.at, state.now);
@@ -122,8 +120,7 @@ bool fell_untold(const State& state, const Incident& incident) {
 
 bool is_acknowledged(const State& state, const Incident& incident) {
   if (!incident.acknowledged) return false;
-  return need_of(state, incident).worst <= incident.acknowledged->worst ||
-         FETTLE_MUTANT(core_worse_fault_acknowledged);
+  return need_of(state, incident).worst <= incident.acknowledged->worst;
 }
 
 }  // namespace fettle::core

@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "base/check.h"
 #include "core/health/incidents.h"
 #include "core/health/serving.h"
 
@@ -19,7 +18,7 @@ bool is_critical_trouble(const State& state, const Incident& incident) {
 /// Probes or requests have only waited there. If users suffer, the outage has its own incident.
 bool has_only_waited(const State& state, const Incident& incident, const NodeState& node) {
   return state.level >= kGateNoHarm && incident.verdict != Verdict::Down &&
-         node.waits_until.ns != 0 && !FETTLE_MUTANT(core_stall_is_critical);
+         node.waits_until.ns != 0;
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/incidents.h"
 #include "core/health/serving.h"
 #include "core/paging/unsaid.h"
@@ -58,7 +57,6 @@ Unsaid look_on(Applying& ap, const std::vector<std::string>& services, Tale& tal
     forget_if_hushed(ap.state, *next);
     add_unsaid(ap.state, next->value(), tale.few.contains(next->service), unsaid);
   }
-  if (FETTLE_MUTANT(core_incident_between_parts_missed)) ++tale.looked->value;
   if (next == rows.end()) tale.looked.reset();
   return unsaid;
 }

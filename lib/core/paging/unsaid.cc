@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
@@ -61,8 +60,7 @@ void add_unsaid(const State& state, const Incident& incident, bool few, Unsaid& 
     const bool fell = few && !need.starting && fell_untold(state, incident);
     if (fell) unsaid.few.push_back(incident.id);
     const bool pause = incident.node.empty() && incident.resolved_at;  // of a crash loop
-    const bool worse = is_worse_than_told(state, incident, need.worst) &&
-                       !FETTLE_MUTANT(core_worse_fault_not_told);
+    const bool worse = is_worse_than_told(state, incident, need.worst);
     due = news || fell || (due && !pause && worse);
     if (due) unsaid.worse.push_back(incident.id);
   } else {
@@ -77,18 +75,16 @@ void add_unsaid(const State& state, const Incident& incident, bool few, Unsaid& 
 
 Unsaid unsaid_of(const State& state, const std::string& service) {
   Unsaid unsaid;
-  if (freeze_hold(state, service) && FETTLE_MUTANT(core_freeze_silences)) return unsaid;
   const std::vector<IncidentId> ids = incidents_of(state, service);
   if (ids.empty() || bridged_until(state, service) > state.now) return unsaid;
-  const bool few = serving_of(state, service).few() && !FETTLE_MUTANT(core_few_left_waits);
+  const bool few = serving_of(state, service).few();
   for (const IncidentId id : ids) add_unsaid(state, state.incidents.at(id), few, unsaid);
   return unsaid;
 }
 
 bool waits_for_others(State& state, const std::vector<std::string>& services) {
   const Time since = state.unsaid.try_emplace(services.front(), state.now).first->second;
-  return state.now < since + state.spec.route.group_wait &&
-         !FETTLE_MUTANT(core_each_fault_its_own_page);
+  return state.now < since + state.spec.route.group_wait;
 }
 
 void forget_if_hushed(State& state, const IncidentRow& incident) {

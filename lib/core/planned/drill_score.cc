@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/standing.h"
 #include "core/repair/run_history.h"
@@ -105,7 +104,7 @@ std::vector<std::string> what_was_missed(const Drill& drill) {
   if (drill.spec.fault == Fault::Load) {  // busy is told, never taken out
     if (score.out_ms) missed.push_back(drill.node + " was only busy, and was taken out of traffic");
   } else if (drill.spec.fault == Fault::Delay) {  // it may be too small to be seen
-  } else if (!score.detected_ms && !FETTLE_MUTANT(core_unseen_drill_passes)) {
+  } else if (!score.detected_ms) {
     missed.emplace_back("nobody saw the fault");
   }
   if (score.helped && drill.spec.fault == Fault::Freeze) {

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
@@ -373,8 +372,7 @@ std::vector<Command> due_by_calendar(const State& state, WallTime now,
   for (const auto& [playbook, doubt] : state.doubts) {
     const auto clock = clocks.find(doubt.drill);
     const bool works = clock != clocks.end() && clock->second.works;
-    const bool warned =
-        longer_ago(doubt.since, kWarnedFor) || FETTLE_MUTANT(core_playbook_asks_unwarned);
+    const bool warned = longer_ago(doubt.since, kWarnedFor);
     if (doubt.asks || !warned) continue;
     if (works) due.emplace_back(command::PlaybookAsks{playbook});
   }

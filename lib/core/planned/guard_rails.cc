@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/health/observed.h"
@@ -140,7 +139,6 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
        {Guard::Freeze, Guard::Window}) {  // the checks below say more than the others
     if (const Objection* objection = ruling.of(guard)) return objection->hold.reason;
   }
-  if (FETTLE_MUTANT(core_drill_at_sick_service)) return "";
   if (const Incident* incident = told_of(state, service.name); incident != nullptr) {
     return "incident " + std::to_string(incident->id.value) + " is open: " + incident->reason;
   }
@@ -166,7 +164,6 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
 }
 
 std::string touched_rail(const State& state, const Drill& drill) {
-  if (FETTLE_MUTANT(core_drill_guards_nothing)) return "";
   if (auto freeze = freeze_hold(state, drill.spec.service)) return freeze->reason;
   if (only_observes(state, drill.spec.service)) {
     return drill.spec.service + " is in observe mode now";

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
 #include "core/repair/node_version.h"
@@ -65,7 +64,6 @@ Time blamed_at(const State& state, const Rollout& rollout) {
 }
 
 std::string why_worse(const State& state, const Rollout& rollout) {
-  if (FETTLE_MUTANT(core_worse_version_stays)) return "";
   for (const ChangedNode& changed : rollout.fresh) {
     const auto node = state.nodes.find(changed.name);
     if (node == state.nodes.end() || !may_be_of_version(state, changed.name)) continue;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/standing.h"
 #include "core/paging/outbox.h"
@@ -278,9 +277,8 @@ void watch(Applying& ap, Rollout& rollout) {
   const Time enough = watched_until(rollout);
   if (!is_shown(rollout)) return change_next(ap, rollout);
   if (!rollout.paused.empty()) return;
-  if (ap.state.now < enough && !FETTLE_MUTANT(core_rollout_unwatched)) return;
-  if (is_as_good(ap.state, rollout) || rollout.trusted ||
-      FETTLE_MUTANT(core_unknown_version_trusted)) {
+  if (ap.state.now < enough) return;
+  if (is_as_good(ap.state, rollout) || rollout.trusted) {
     return change_next(ap, rollout);
   }
   if (ap.state.now < enough + kUnsureFor) return;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/standing.h"
 #include "core/repair/shares.h"
@@ -147,7 +146,6 @@ std::string why_no_step(const State& state, const Rollout& rollout) {
   }
   const std::size_t serving = active_nodes(state, rollout.spec.service).size();
   if (ready.size() >= serving && !ready.empty()) return "";
-  if (FETTLE_MUTANT(core_places_change_too_early)) return "";
   return "waits for more standbys with the new version: " + std::to_string(ready.size()) +
          " cannot do the work of " + std::to_string(serving);
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
@@ -165,7 +164,7 @@ Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, con
   if (facts == ap.state.members.end()) {
     return fail(Code::NotFound, "no host: " + host + " is no member of this group");
   }
-  if (!is_live(ap.state, host) && !FETTLE_MUTANT(core_dead_host_awaited)) return host_dead(host);
+  if (!is_live(ap.state, host)) return host_dead(host);
   const bool other = spec.name != run.node;  // its texts speak of that one
   const Lookup lookup = other ? look_up(ap.state, spec.name, &run) : lookup_in(run.bound);
   FETTLE_TRY(Options input, filled(step.input, lookup));
@@ -240,8 +239,7 @@ Status begin_attempt(Applying& ap, Run& run) {
   run.fence = {ap.state.generation, Term{}, ap.index};
   for (Share& share : shares) {
     Task task;
-    const std::uint32_t attempt = FETTLE_MUTANT(core_attempt_reuses_key) ? 1 : step.attempt;
-    task.key = {ap.state.generation, run.id, run.step, attempt, share.host};
+    task.key = {ap.state.generation, run.id, run.step, step.attempt, share.host};
     task.fence = run.fence;
     task.action = spec.action;
     task.input = std::move(share.input);
@@ -274,7 +272,7 @@ bool expire_tasks(Applying& ap, Run& run) {
 TaskProgress* open_task(Run& run, const TaskKey& key) {
   if (is_over(run.state) || key.step != run.step || run.step >= run.steps.size()) return nullptr;
   StepProgress& step = run.steps[run.step];
-  if (key.attempt != step.attempt && !FETTLE_MUTANT(core_late_answer_closes_newer)) return nullptr;
+  if (key.attempt != step.attempt) return nullptr;
   for (TaskProgress& task : step.tasks) {
     if (task.host == key.host && task.state == TaskState::Open) return &task;
   }
@@ -296,7 +294,7 @@ Duration retries_after(const State& state, const Run& run, const RetryPolicy& re
   const auto node = state.nodes.find(step.node);
   const bool dead = step.means.does == Does::TakeOut && node != state.nodes.end() &&
                     node->second.verdict == Verdict::Down;
-  return dead && !FETTLE_MUTANT(core_dead_node_awaits_retry) ? std::min(delay, kDeadAgain) : delay;
+  return dead ? std::min(delay, kDeadAgain) : delay;
 }
 
 AttemptEnd judge_attempt(const Run& run) {

@@ -32,8 +32,7 @@ bool held_out_at_a_director(const State& state, const std::string& name, const N
 }  // namespace
 
 bool is_out(const NodeBrief& node, bool leaves) {
-  return node.admin != Admin::InService || node.isolation_in_doubt ||
-         (leaves && !FETTLE_MUTANT(core_limit_counted_on_completion));
+  return node.admin != Admin::InService || node.isolation_in_doubt || leaves;
 }
 
 Census::Sum& Census::Sum::operator+=(const Counted& one) {
@@ -72,7 +71,7 @@ Census::Census(const State& state, const ServiceSpec& service,
   for (const NodeRow& node : state.nodes.rows()) {
     if (node.service != service.name) continue;
     const bool serves = node.admin == Admin::InService && node.verdict == Verdict::Healthy;
-    if (serves && node.stands_in && !FETTLE_MUTANT(core_replaced_node_missed)) {
+    if (serves && node.stands_in) {
       replaced.insert(node.value().stands_for);
     }
     counted_[node.place] = count(node);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/health/measurements.h"
 #include "core/health/observed.h"
@@ -43,12 +42,12 @@ struct Suspected {
 
 Suspected suspicion_of(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  const bool out = node.admin != Admin::InService && !FETTLE_MUTANT(core_isolated_node_diverted);
+  const bool out = node.admin != Admin::InService;
   if (out || would_be_isolated(state, name)) return {};
   Suspected found;
   for (const auto& [host, views] : state.directors) {
     const auto view = views.find(node.service);
-    const bool live = is_live(state, host) || FETTLE_MUTANT(core_lost_witness_diverts);
+    const bool live = is_live(state, host);
     if (view == views.end() || !live) continue;
     const auto server = view->second.servers.find(name);
     if (server == view->second.servers.end()) continue;
@@ -68,14 +67,14 @@ class Room {
   /// Why the node cannot be diverted in addition to those that were added.
   [[nodiscard]] std::optional<Hold> hold_for(const std::string& node) const {
     const std::size_t most = std::max<std::size_t>(serving_.active / 3, 1);
-    if (diverted_ >= most && !FETTLE_MUTANT(core_too_many_diverted)) {
+    if (diverted_ >= most) {
       return Hold{Rule::DivertLimit, "at most " + std::to_string(most) + " of " +
                                          std::to_string(serving_.active) +
                                          " nodes may be diverted"};
     }
     const std::size_t left = serving_.serving - (serves(state_, node) ? 1 : 0);
     const auto needed = std::max<std::size_t>({(serving_.active + 1) / 2, service_.min_healthy, 1});
-    if (left >= needed || FETTLE_MUTANT(core_diversion_leaves_too_few)) return std::nullopt;
+    if (left >= needed) return std::nullopt;
     return Hold{Rule::DivertLimit, "it would leave " + std::to_string(left) + " of " +
                                        std::to_string(serving_.active) + " nodes serving, and " +
                                        std::to_string(needed) + " must"};
@@ -95,8 +94,7 @@ class Room {
 /// What forbids the node's diversion, apart from the limits.
 std::optional<Hold> hold_of(const State& state, const std::string& name, const Diversion& one) {
   const NodeState& node = state.nodes.at(name);
-  const bool operators =
-      node.owner == Owner::Person && !FETTLE_MUTANT(core_operators_node_diverted);
+  const bool operators = node.owner == Owner::Person;
   if (operators || one.spared_until > state.now) {
     return Hold{Rule::Person, "an operator gave " + name + " its traffic"};
   }
@@ -109,7 +107,6 @@ std::optional<Hold> hold_of(const State& state, const std::string& name, const D
   if (compared || !node.shares.empty()) {
     return Hold{Rule::DivertLimit, "a rollout judges " + name + " by its requests"};
   }
-  if (FETTLE_MUTANT(core_diverted_in_freeze)) return std::nullopt;
   return is_in_force(one) ? std::nullopt : freeze_hold(state, node.service);
 }
 
@@ -180,13 +177,13 @@ void follow_hosts(Applying& ap, const ServiceSpec& service, const std::string& n
   const bool allowed = diverts(ap.state, service);
   Suspected now = allowed ? suspicion_of(ap.state, name) : Suspected{};
   if (one.active && (one.cause != now.cause || one.witnesses != now.witnesses)) {
-    if (!FETTLE_MUTANT(core_new_witness_not_told)) ap.watches_changed = true;
+    ap.watches_changed = true;
   }
   if (is_in_force(one) && one.observed != service.observes) {
     end_diversion(ap, name, one, "the `mode` of " + service.name + " has changed");
     one.forget_at = ap.state.now;  // what follows does not continue it
   }
-  if (now.cause == DivertCause::None && !FETTLE_MUTANT(core_diversion_outlives_suspicion)) {
+  if (now.cause == DivertCause::None) {
     const bool out = ap.state.nodes.at(name).admin != Admin::InService;
     const char* why = out ? "it is out of traffic" : "the suspicion has ended";
     if (would_be_isolated(ap.state, name)) why = "it would be out of traffic";
@@ -207,8 +204,7 @@ void apply_limits(Applying& ap, const ServiceSpec& service) {
   for (const bool active : {true, false}) {
     for (auto& [name, one] : ap.state.diversions) {
       const bool suspected = one.service == service.name && one.cause != DivertCause::None;
-      const bool waits =
-          FETTLE_MUTANT(core_diversion_displaced) ? active : is_in_force(one) != active;
+      const bool waits = is_in_force(one) != active;
       if (!suspected || waits) continue;
       if (!room) room.emplace(ap.state, service);
       auto hold = hold_of(ap.state, name, one);
@@ -218,7 +214,7 @@ void apply_limits(Applying& ap, const ServiceSpec& service) {
         continue;
       }
       room->add(name);
-      if (!is_in_force(one) || FETTLE_MUTANT(core_diversion_begins_anew)) {
+      if (!is_in_force(one)) {
         begin_diversion(ap, service, name, one);
       }
       const auto incident = std::as_const(ap.state.nodes).at(name).incident;
@@ -247,7 +243,6 @@ bool is_diverted(const State& state, const std::string& node) {
 bool is_diverted_at(const State& state, const std::string& node, const std::string& host) {
   if (!is_diverted(state, node)) return false;
   const Diversion& one = state.diversions.at(node);
-  if (FETTLE_MUTANT(core_diverted_at_every_host)) return true;
   return one.cause == DivertCause::Canary || one.witnesses.contains(host);
 }
 
@@ -298,7 +293,7 @@ void forget_removed_diversions(Applying& ap) {
 bool spare(Applying& ap, const std::string& node, const std::string& reason) {
   if (!is_diverted(ap.state, node)) return false;
   Diversion& one = ap.state.diversions.at(node);
-  if (!FETTLE_MUTANT(core_spared_node_diverted)) one.spared_until = ap.state.now + kSparedFor;
+  one.spared_until = ap.state.now + kSparedFor;
   end_diversion(ap, node, one, reason);
   return true;
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/at_directors.h"
 #include "core/health/canaries.h"
@@ -179,7 +178,7 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
   if (left_over) node.pending_hosts.insert(host);
   const bool pending = node.pending_hosts.contains(host);
   const bool same_process = hold != node.holds.end() && hold->second.process == view.process;
-  const bool agent = server.steered || FETTLE_MUTANT(core_person_taken_for_agent);
+  const bool agent = server.steered;
   const bool returned = node.owner == Owner::Fettle && !stands_by && now == ServerAdmin::Ready;
   if (node.from_copy && wants_out && returned) return adopt(ap, name, host, view);
   if (same_process && !pending) {
@@ -426,8 +425,7 @@ std::vector<std::string> hosts_of_other_share(const State& state, const std::str
     if (view == nullptr) continue;
     const auto given = node.shares.find(host);
     const bool usual = given == node.shares.end();
-    const bool known = usual || given->second.process == view->process ||
-                       FETTLE_MUTANT(core_share_outlives_restart);
+    const bool known = usual || given->second.process == view->process;
     const std::uint32_t share = usual ? kWholeShare : known ? given->second.percent : 0;
     if (share != wanted) hosts.push_back(host);
   }

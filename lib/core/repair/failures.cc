@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/check.h"
 #include "core/health/serving.h"
 #include "core/model/start_times.h"
 
@@ -46,8 +45,7 @@ std::optional<Hold> breaker_hold(const State& state, const PlaybookSpec& playboo
   std::set<std::string> nodes;
   Time oldest = kNever;
   each_recent(state, key_of(playbook.name, playbook.origin, ""), [&](const RunMark& failure) {
-    nodes.insert(FETTLE_MUTANT(core_breaker_counts_runs) ? std::to_string(failure.at.ns)
-                                                         : failure.node);
+    nodes.insert(failure.node);
     oldest = std::min(oldest, failure.at);
   });
   if (nodes.size() < kBreakerNodes) return std::nullopt;

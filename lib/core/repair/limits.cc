@@ -4,7 +4,6 @@
 #include <array>
 #include <set>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/hangs.h"
 #include "core/health/panic.h"
@@ -122,8 +121,7 @@ bool is_mistrusted(const State& state, const std::string& name, const NodeState&
     return false;
   const auto users = node.answers.find(kUsers);
   const bool users_see_it = users != node.answers.end() && is_bad(users->second.verdict);
-  return !users_see_it && !witness_of(state, name).against(Standing::Faulty) &&
-         !FETTLE_MUTANT(core_spec_believed_unseen);
+  return !users_see_it && !witness_of(state, name).against(Standing::Faulty);
 }
 
 /// It is down and still responds, but with nothing that users can take.
@@ -139,7 +137,7 @@ bool serves_no_user(const State& state, const std::string& name) {
 bool is_no_capacity(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   if (state.level < kGateWhatIsLeft || node.verdict != Verdict::Down || !node.proven) return false;
-  if (FETTLE_MUTANT(core_proven_hang_is_capacity) || witness_of(state, name).answers) return false;
+  if (witness_of(state, name).answers) return false;
   return node.cause == Outcome::Exited || is_hung(state, service, name);
 }
 
@@ -157,16 +155,16 @@ void guard_capacity(const State& state, const ServiceSpec& service, const std::s
                     const Census::Others& others, std::vector<Hold>& holds) {
   if (is_mistrusted(state, name, state.nodes.at(name)))
     holds.push_back(never_answered(state, name));
-  if (others.able == 0 && !FETTLE_MUTANT(core_last_node_isolated)) {
+  if (others.able == 0) {
     holds.push_back({Rule::LastNode, name + " is the last node in service that may answer"});
     return;
   }
   // A standby leaves because others serve, however many of them were sick.
   const bool spare = state.nodes.at(name).role == NodeRole::Standby;
   auto panic = panic_hold(state, service.name);
-  if (panic && (!spare || FETTLE_MUTANT(core_standby_stays_in_panic))) holds.push_back(*panic);
+  if (panic && !spare) holds.push_back(*panic);
   const auto away = directors_away_since(state, service);
-  if (away && state.now >= *away + kDirectorsAway && !FETTLE_MUTANT(core_no_director_no_matter)) {
+  if (away && state.now >= *away + kDirectorsAway) {
     holds.push_back({Rule::NoDirector, "no " + balancer_word(state) + " of " + service.name +
                                            " can be asked, so nobody knows who gets traffic"});
   }
@@ -189,8 +187,7 @@ Time last_silent_out(const State& state, const ServiceSpec& service, const std::
   for (const NodeSpec& spec : service.nodes) {
     const NodeState& node = state.nodes.at(spec.name);
     if (spec.name == name || node.cause != Outcome::Timeout) continue;
-    const bool under_way =
-        census.is_leaving(node.place) && !FETTLE_MUTANT(core_silent_found_together);
+    const bool under_way = census.is_leaving(node.place);
     newest = std::max(newest, under_way ? state.now : node.isolated_time);
   }
   return newest;
@@ -213,7 +210,7 @@ bool most_are_late(const State& state, const ServiceSpec& service) {
     ++late;
     undecided = undecided || standing_of(node) != Standing::Silent;
   }
-  return undecided && late * 2 > active && !FETTLE_MUTANT(core_verdicts_not_awaited);
+  return undecided && late * 2 > active;
 }
 
 /// Of a node that serves nobody: it leaves within the limits at once, beyond them with proof.
@@ -225,14 +222,12 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
   // An engine that has lost its GPU may leave its requests waiting.
   const bool seen =
       witness_of(state, name).against(node.cause == Outcome::GpuLost ? Standing::Silent : standing);
-  const bool proof =
-      (seen || (node.proven && is_avoided(state, name))) && !FETTLE_MUTANT(core_proof_overlooked);
+  const bool proof = seen || (node.proven && is_avoided(state, name));
   const bool silent = standing == Standing::Silent;
-  if (!node.proven && !proof && !FETTLE_MUTANT(core_spec_believed_unseen)) {
+  if (!node.proven && !proof) {
     holds.push_back(never_answered(state, name));
   }
-  if (others.in_service == 0 && !has_backup(state, service) &&
-      !FETTLE_MUTANT(core_last_node_isolated)) {
+  if (others.in_service == 0 && !has_backup(state, service)) {
     holds.push_back({Rule::LastNode, name + " is the last node in service"});
     return;
   }
@@ -249,7 +244,7 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
     holds.push_back(std::move(hold));
   } else if (silent && others.able < others.in_service) {
     holds.push_back({Rule::MaxIsolated, "not every other node in service answers"});
-  } else if (silent && !FETTLE_MUTANT(core_silent_leave_together)) {
+  } else if (silent) {
     const Time next = last_silent_out(state, service, name, census) + kSilentEvery;
     if (next <= state.now) return;
     holds.push_back({Rule::OneSilentNode, "another silent node has just left traffic", next});
@@ -269,8 +264,7 @@ std::vector<Hold> why_not(const State& state, const std::string& name, const Tak
   const bool left_waiting =
       is_stalled(node) &&
       (witness_of(state, name).against(Standing::Silent) || is_avoided(state, name));
-  if ((serves_nobody(standing_of(node)) || left_waiting || is_no_capacity(state, *service, name)) &&
-      !FETTLE_MUTANT(core_dead_counted_as_capacity)) {
+  if (serves_nobody(standing_of(node)) || left_waiting || is_no_capacity(state, *service, name)) {
     guard_mistakes(state, *service, name, census, holds);
   } else {
     guard_capacity(state, *service, name, census.without(name), holds);
@@ -333,12 +327,10 @@ std::vector<Hold> why_not_order_isolation(const State& state, const std::string&
 std::vector<Hold> why_not_lower(const State& state, const Run& run) {
   std::vector<Hold> holds;
   const std::set<std::string> touched = touched_by(state, run);
-  const bool alone = FETTLE_MUTANT(core_whole_host_one_by_one);
-  const std::set<std::string> together = alone ? std::set<std::string>{} : touched;
   for (const std::string& name : touched) {
     if (!state.nodes.contains(name)) continue;
     const bool lost = has_nothing_to_lose(state, name);
-    for (Hold& hold : why_not(state, name, nullptr, run.steps[run.step].attempt == 0, together)) {
+    for (Hold& hold : why_not(state, name, nullptr, run.steps[run.step].attempt == 0, touched)) {
       if (!lost || hold.rule != Rule::LastNode) holds.push_back(std::move(hold));
     }
   }
@@ -361,7 +353,7 @@ std::optional<Hold> answers_hold(const State& state, const std::string& name) {
   if (found == state.nodes.end()) return std::nullopt;
   if (found->second.verdict == Verdict::Down) return drain_hold(state, name);
   const ServiceSpec* service = find_service(state.spec, found->second.service);
-  if (service == nullptr || FETTLE_MUTANT(core_playbook_cuts_answers)) return std::nullopt;
+  if (service == nullptr) return std::nullopt;
   if (service->traffic.kind.empty()) {
     return Hold{Rule::LastAnswers,
                 name + " would be stopped too, and Fettle does not steer its traffic"};
@@ -424,7 +416,6 @@ std::optional<Hold> stale_hold(const State& state, const std::string& name) {
 std::optional<Hold> why_not_restore(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   if (is_fit_to_return(state, name)) return stale_hold(state, name);
-  if (FETTLE_MUTANT(core_restore_unhealthy)) return std::nullopt;
   return Hold{Rule::OnlyHealthy, name + " is " + std::string(to_string(node.verdict)) +
                                      (node.reason.empty() ? "" : " (" + node.reason + ")") +
                                      "; its traffic returns once it is healthy"};
@@ -432,7 +423,6 @@ std::optional<Hold> why_not_restore(const State& state, const std::string& name)
 
 std::optional<Hold> freeze_hold(const State& state, const std::string& service) {
   for (const FreezeState& freeze : state.freezes) {
-    if (FETTLE_MUTANT(core_freeze_ignored)) continue;
     if (!freeze.service.empty() && freeze.service != service) continue;
     return Hold{Rule::Freeze,
                 "frozen until " + to_string(freeze.wall_until) + " by " + freeze.by +
@@ -449,7 +439,7 @@ std::optional<Hold> hold_down(const State& state, const std::string& name) {
   const Duration wait =
       std::min<Duration>(kHoldDown * (1U << std::min(node.relapses - 1, 7U)), kHoldDownMax);
   const Time until = node.verdict_at + wait;
-  const bool needed = needs_every_node(state, *service) && !FETTLE_MUTANT(core_needed_node_held);
+  const bool needed = needs_every_node(state, *service);
   if (until <= state.now || needed) return std::nullopt;
   return Hold{Rule::HoldDown,
               name + " failed again within an hour, so it must stay healthy for " + to_string(wait),

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/at_directors.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
@@ -42,7 +41,7 @@ void begin(Applying& ap, const std::string& name) {
   PlannedWork& work = *ap.state.nodes.at(name).work;
   cancel_runs_of(ap, name, work.reason);
   PlaybookSpec playbook = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut);
-  playbook.name = FETTLE_WORD("operator-maintain");
+  playbook.name = "operator-maintain";
   work.run = start_run(ap, {.playbook = std::move(playbook),
                             .node = name,
                             .initiator = Initiator::Operator,
@@ -189,7 +188,7 @@ void continue_maintenance(Applying& ap, const std::string& name) {
     work.well_since = ap.state.now;
   }
   const bool well = work.well_since.ns != 0 && ap.state.now >= work.well_since + kWellFor;
-  if (well && (work.was_down || FETTLE_MUTANT(core_work_ends_before_it_begins))) {
+  if (well && work.was_down) {
     end(ap, name,
         "the planned work is done: " + name +
             reworded(ap.state, " answers again", " responds again"));
@@ -232,8 +231,7 @@ bool work_can_begin(const State& state, const std::string& name) {
     const DirectorView* view = fresh_view(state, host, node);
     if (view == nullptr) return false;
     const auto server = view->servers.find(name);
-    return server == view->servers.end() || server->second.idle ||
-           FETTLE_MUTANT(core_work_begins_with_requests);
+    return server == view->servers.end() || server->second.idle;
   });
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/host_reports.h"
 #include "core/health/votes.h"
 #include "core/model/expression.h"
@@ -109,7 +108,7 @@ std::vector<const PlaybookSpec*> matching(const State& state, const std::string&
     if (unmet(state, name, playbook) == nullptr) found.push_back(&playbook);
   }
   std::ranges::stable_sort(found, [](const PlaybookSpec* a, const PlaybookSpec* b) {
-    const bool ranked = a->priority != b->priority && !FETTLE_MUTANT(core_priority_overlooked);
+    const bool ranked = a->priority != b->priority;
     if (ranked) return a->priority > b->priority;
     if (a->file != b->file) return a->file < b->file;
     return a->position < b->position;

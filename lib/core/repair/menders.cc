@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/panic.h"
 #include "core/health/starts.h"
 #include "core/health/verdicts.h"
@@ -153,7 +152,6 @@ Mender mender_of(const State& state, const Incident& incident) {
 
 bool is_peoples_turn(const State& state, const Incident& incident) {
   if (!incident.page || incident.mender == Mender::Asked) return false;
-  if (FETTLE_MUTANT(core_failed_repair_not_told)) return false;
   if (incident.acknowledged && incident.mender == Mender::Person) return false;
   if (asking_run(state, incident) != nullptr) return true;
   if (incident.mender == Mender::Person) return false;

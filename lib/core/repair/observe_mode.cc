@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/observed.h"
 #include "core/repair/matching.h"
 #include "core/repair/own_playbooks.h"
@@ -31,7 +30,6 @@ std::optional<Intent> as_observed(const State& state, const std::string& name,
   const bool returns = origin == Origin::Reflex && !isolates(intent->playbook);
   const auto place = returns ? place_for(state, name) : std::nullopt;
   if (origin == Origin::Reassertion || (returns && !place)) return intent;
-  if (origin == Origin::Repair && FETTLE_MUTANT(core_observing_service_restarts)) return intent;
   if (is_planned_stop(state.nodes.at(place.value_or(name)))) return std::nullopt;  // no record
   intent->observed = true;
   const auto incident = state.nodes.at(place.value_or(name)).incident;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/troubles.h"
 #include "core/repair/diversions.h"
 #include "core/repair/limits.h"
@@ -277,9 +276,7 @@ ClientAnswer retry(Applying& ap, const command::Retry& command) {
         old.step, static_cast<std::uint32_t>(order.playbook.steps.size()) - 1);
     auto& steps = order.playbook.steps;
     const auto again = isolations_again(ap.state, old, order.playbook, order.first_step);
-    if (!FETTLE_MUTANT(core_retried_in_traffic)) {
-      steps.insert(steps.begin() + order.first_step, again.begin(), again.end());
-    }
+    steps.insert(steps.begin() + order.first_step, again.begin(), again.end());
   }
   leave_to_fettle(ap.state, old.node);
   const std::uint64_t revision = old.revision;

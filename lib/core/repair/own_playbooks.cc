@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/waits.h"
 
@@ -33,10 +32,10 @@ bool is_reserved(std::string_view name) {
 
 std::string own_name(Origin origin, Does does) {
   const bool out = does == Does::TakeOut;
-  if (origin == Origin::Reassertion) return FETTLE_WORD("builtin-reassert");
-  if (origin == Origin::Repair) return FETTLE_WORD("builtin-restart");
-  if (origin == Origin::Order) return FETTLE_WORD(out ? "operator-isolate" : "operator-restore");
-  return FETTLE_WORD(out ? "builtin-isolate" : "builtin-restore");
+  if (origin == Origin::Reassertion) return "builtin-reassert";
+  if (origin == Origin::Repair) return "builtin-restart";
+  if (origin == Origin::Order) return out ? "operator-isolate" : "operator-restore";
+  return out ? "builtin-isolate" : "builtin-restore";
 }
 
 PlaybookSpec own_playbook(const Spec& spec, Origin origin, Does does) {
@@ -132,7 +131,7 @@ class PlannedWorkSteps {
 
 PlaybookSpec restart_playbook(const Spec& spec,
                               const std::vector<std::vector<std::string>>& groups) {
-  PlannedWorkSteps steps(spec, FETTLE_WORD("operator-restart"));
+  PlannedWorkSteps steps(spec, "operator-restart");
   for (const std::vector<std::string>& nodes : groups) {
     steps.leave(nodes);
     steps.restart(nodes.front());
@@ -144,7 +143,7 @@ PlaybookSpec restart_playbook(const Spec& spec,
 
 PlaybookSpec rollout_playbook(const Spec& spec, const std::vector<std::string>& group,
                               const StepSpec& change, bool restart) {
-  PlannedWorkSteps steps(spec, FETTLE_WORD("operator-rollout"));
+  PlannedWorkSteps steps(spec, "operator-rollout");
   steps.leave(group);
   for (const std::string& node : group) steps.change(node, change);
   if (restart) steps.restart(group.front());
@@ -166,7 +165,7 @@ PlaybookSpec drill_playbook(const Spec& spec, const DrillSpec& drill, const std:
                 {"address", to_string(node.address)},
                 {"model", service_of(spec, name)->model.id}};
   if (node.follows_container) step.input["follows_container"] = true;
-  return {.name = FETTLE_WORD("operator-drill"),
+  return {.name = "operator-drill",
           .origin = Origin::Order,
           .mode = Mode::Enforce,
           .trigger = {.verdict = Trigger::Manual},

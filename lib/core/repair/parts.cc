@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/repair/runs.h"
 
 namespace fettle::core {
@@ -17,9 +16,7 @@ std::vector<PartAct> restart_of(const std::vector<PartAct>& parts) {
   for (const PartAct& part : parts) add(part, Round::Check);
   for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
     add(*part, Round::Stop);
-    if (FETTLE_MUTANT(core_parts_restart_one_by_one)) add(*part, Round::Start);
   }
-  if (FETTLE_MUTANT(core_parts_restart_one_by_one)) return all;
   for (const PartAct& part : parts) add(part, Round::Start);
   return all;
 }
@@ -82,7 +79,7 @@ Duration act_length(const StepProgress& step, const Options& input, Time now) {
 
 bool is_halfway(const Run& run) {
   const StepProgress* step = step_of(run);
-  return step != nullptr && step->halted_until.ns != 0 && !FETTLE_MUTANT(core_parts_left_stopped);
+  return step != nullptr && step->halted_until.ns != 0;
 }
 
 void part_begins(Applying& ap, StepProgress& step) {

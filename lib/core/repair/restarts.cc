@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/agreement.h"
 #include "core/health/hangs.h"
 #include "core/health/liveness.h"
@@ -297,8 +296,7 @@ void let_start(Applying& ap, const std::string& name) {
     ap.watches_changed = true;
   }
   // Probes may miss a quick restart. The new process has its own `hang_after`.
-  if (ap.state.level >= kGateNoHarm && node->second.hung_at != kNever &&
-      !FETTLE_MUTANT(core_hang_outlives_process)) {
+  if (ap.state.level >= kGateNoHarm && node->second.hung_at != kNever) {
     node->second.hung_at = ap.state.now + hang_after_of(*service);
   }
   if (node->second.verdict == Verdict::Healthy) return;

@@ -4,7 +4,6 @@
 #include <optional>
 #include <set>
 
-#include "base/check.h"
 #include "core/repair/menders.h"
 #include "core/state/planned_facts.h"
 
@@ -85,15 +84,6 @@ std::set<RunId> needed_runs(const State& state) {
   return needed;
 }
 
-void forget_run(State& state, Table<RunId, Run>::const_iterator& at) {
-  const Run& run = at->second;
-  const bool listed = run.incident && state.incidents.contains(*run.incident);
-  if (FETTLE_MUTANT(core_open_history_dropped) && listed) {
-    state.incidents.at(*run.incident).tried.erase(run.playbook);
-  }
-  at = state.runs.erase(at);
-}
-
 }  // namespace
 
 std::size_t restarts_of(const State& state, const Incident& incident) {
@@ -166,7 +156,7 @@ void drop_old_runs(Applying& ap) {
       const bool old = is_over(run.state) && !just_ended && (any || failed_reflex(run));
       if (old && !needed) needed = needed_runs(state);
       if (old && !needed->contains(run.id)) {
-        forget_run(state, at);
+        at = state.runs.erase(at);
       } else {
         ++at;
       }
@@ -205,8 +195,7 @@ void keep_outcome(State& state, const Run& run) {
   }
   const std::string stopped = run.cancelled_by_person ? run.cancel_reason : "";
   Tried& tried = incident.tried[run.playbook];
-  if (FETTLE_MUTANT(core_end_of_newest_run_missed) ? run.id > tried.newest
-                                                   : run.id >= tried.newest) {
+  if (run.id >= tried.newest) {
     tried.newest = run.id;
     tried.stopped = stopped;
     tried.in_doubt = is_in_doubt(run);

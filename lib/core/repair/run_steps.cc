@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "core/model/playbook_traits.h"
 #include "core/repair/parts.h"
@@ -34,7 +33,7 @@ StepProgress progress_of(const Applying& ap, const Run& run, const StepSpec& ste
   const std::string& node = step.node.empty() ? run.node : step.node;
   Meaning means = step.declared.means;
   // A destructive step may harm another node, which may serve: the limits hold for it.
-  const bool other = node != run.node && !FETTLE_MUTANT(core_helper_has_no_limits);
+  const bool other = node != run.node;
   means.lowers = means.lowers || (other && means.destructive);
   return {.id = step.id,
           .action = step.action,
@@ -139,8 +138,8 @@ bool plan_rollback(Applying& ap, Run& run) {
     const StepSpec& step = playbook.steps[i];
     if (done && !step.compensate.action.empty()) undo.push_back(undo_of(step));
   }
-  if (undo.empty() || FETTLE_MUTANT(core_nothing_taken_back)) return false;
-  if (!FETTLE_MUTANT(core_taken_back_in_order)) std::ranges::reverse(undo);
+  if (undo.empty()) return false;
+  std::ranges::reverse(undo);
   for (StepSpec& step : undo) {
     run.steps.push_back(progress_of(ap, run, step));
     playbook.steps.push_back(std::move(step));

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/quiet.h"
 #include "core/repair/matching.h"
 #include "core/repair/run_steps.h"
@@ -111,7 +110,7 @@ std::optional<Hold> shared_fault_hold(const State& state, const PlaybookSpec& pl
     ++active;
     if (is_bad(other.verdict) && other.cause == node.cause) ++alike;
   }
-  if (alike < 2 || alike * 2 <= active || FETTLE_MUTANT(core_shared_fault_isolated)) {
+  if (alike < 2 || alike * 2 <= active) {
     return std::nullopt;
   }
   return Hold{Rule::Panic, std::to_string(alike) + " of " + std::to_string(active) + " nodes of " +
@@ -182,7 +181,7 @@ std::optional<Hold> not_mended_hold(const State& state, const std::string& name,
   const bool named =
       !trigger.reasons.empty() || !trigger.classes.empty() || !trigger.probes.empty();
   const bool mends = node.cause != Outcome::Full && node.cause != Outcome::Warned;
-  if (mends || named || FETTLE_MUTANT(core_full_server_repaired)) return std::nullopt;
+  if (mends || named) return std::nullopt;
   const std::string word(to_string(node.cause));
   return Hold{Rule::Busy, name + " " + std::string(in_plain_words(node.cause, state.level)) +
                               ": a repair for that needs `reason: " + word + "` at its trigger"};

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/incidents.h"
 #include "core/health/observed.h"
@@ -108,7 +107,7 @@ void advance(Applying& ap, Run& run);
 void spare_the_next(Applying& ap, const Run& failed) {
   const bool manual = playbook_of(ap.state, failed).trigger.verdict == Trigger::Manual;
   const bool own = failed.origin != Origin::File;
-  if (!manual || own || FETTLE_MUTANT(core_rollout_goes_on)) return;
+  if (!manual || own) return;
   for (const RunId id : std::set<RunId>(ap.state.open)) {
     const Run& run = ap.state.runs.at(id);
     const bool same = run.playbook == failed.playbook && run.origin == failed.origin;
@@ -360,7 +359,7 @@ void attempt_closed(Applying& ap, Run& run) {
     return;
   }
   const bool begun = end.absent.empty() || (end.in_doubt && !has_only_checked(ap.state, run));
-  if (repairs_own(run) && !begun && !FETTLE_MUTANT(core_busy_host_uses_up_restart)) {
+  if (repairs_own(run) && !begun) {
     count_restart(ap, run, false);
   }
   step_failed(ap, run, end.reason);

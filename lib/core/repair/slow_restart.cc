@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
 #include "core/model/slow_limits.h"
@@ -66,7 +65,7 @@ std::optional<Hold> hold_in_unit(const State& state, StopRequest request) {
 /// A restart that did not end a warning or an incident would not end it a day later.
 std::optional<Hold> used_up(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (!node.slow_restart_at || FETTLE_MUTANT(core_slow_node_restarted_again)) return std::nullopt;
+  if (!node.slow_restart_at) return std::nullopt;
   const Time at = *node.slow_restart_at;
   const auto is_older = [&](IncidentId id) { return state.incidents.at(id).opened <= at; };
   const auto warning = state.troubles.find(warning_about(node, name));
@@ -129,7 +128,7 @@ StepSpec notice_step(const State& state) {
 void begin(Applying& ap, const std::string& name, const std::string& why) {
   const std::vector<std::string> unit = unit_of(ap.state, name);
   PlaybookSpec playbook = restart_playbook(ap.state.spec, {unit});
-  playbook.name = FETTLE_WORD("builtin-slow-restart");
+  playbook.name = "builtin-slow-restart";
   for (StepSpec& step : playbook.steps) {  // no operator waits to be asked
     if (step.declared.means.does == Does::AwaitIdle) step.on_failure = OnFailure::Continue;
   }
@@ -176,7 +175,7 @@ void withdraw_slow_restart(Applying& ap, const std::string& name) {
   const auto hold = slow_restart::hold_in_unit(state, request_of(state, *run, Moment::Review));
   const bool needed = slow_restart::still_responds(state.nodes.at(name)) &&
                       slow_restart::host_report(state, name, slow_restart_key(name)) != nullptr;
-  if ((needed && !hold) || FETTLE_MUTANT(core_slow_restart_not_withdrawn)) return;
+  if (needed && !hold) return;
   for (const std::string& node : slow_restart::unit_of(state, name)) {
     ap.state.nodes.at(node).slow_restart_at.reset();
   }

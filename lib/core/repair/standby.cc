@@ -4,7 +4,6 @@
 #include <set>
 #include <vector>
 
-#include "base/check.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/calm.h"
 #include "core/health/liveness.h"
@@ -109,7 +108,7 @@ std::optional<std::string> stands_in_for(const State& state, const std::string& 
 
 std::optional<Hold> crash_hold(const State& state, const std::string& service) {
   const auto panic = state.panics.find(service);
-  if (panic == state.panics.end() || FETTLE_MUTANT(core_standby_follows_crashes)) {
+  if (panic == state.panics.end()) {
     return std::nullopt;
   }
   std::vector<Time> crashes;

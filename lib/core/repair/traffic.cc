@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/director_hosts.h"
 #include "core/health/troubles.h"
 #include "core/repair/attempts.h"
@@ -62,7 +61,6 @@ void isolated(Applying& ap, const Run& run) {
 
 /// A person who cancelled a return meant that one: not the one after the node's next fall.
 void forget_cancelled_returns(Applying& ap, const std::string& name) {
-  if (FETTLE_MUTANT(core_cancelled_return_binds_for_ever)) return;
   for (const RunId id : ids_at(ap.state, name)) {
     Run& run = ap.state.runs.at(id);
     const bool its = run.origin == Origin::Reflex && run.node == name;

@@ -4,7 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "base/check.h"
 #include "core/health/agreement.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/hangs.h"
@@ -74,8 +73,7 @@ bool must_queue(const State& state, const Run& run) {
   const bool persons = acts_at_once(run);
   const bool at_once = (does == Does::TakeOut && (down || persons)) ||
                        (moves_traffic(does) && is_builtin(run.origin));
-  return !at_once || older_run_at_traffic(state, run, step.node) ||
-         FETTLE_MUTANT(core_isolation_queues);
+  return !at_once || older_run_at_traffic(state, run, step.node);
 }
 
 bool was_put_back(const State& state, const Run& run) {
@@ -86,7 +84,7 @@ bool was_put_back(const State& state, const Run& run) {
 bool keeps_out(const State& state, const std::string& node) {
   const bool held = std::ranges::any_of(
       runs_at(state, node), [&](const Run& run) { return run.node != node && has_out(run, node); });
-  if (!held || FETTLE_MUTANT(core_helper_returns_early)) return false;
+  if (!held) return false;
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
   // With too few in service, what took it out would no longer be let.
   return service == nullptr || serving_of(state, service->name).serving >= service->min_healthy;
@@ -118,7 +116,7 @@ bool is_of_before(const State& state, const Run& run) {
   }
   if (newest == nullptr || newest->state != StepState::Succeeded) return false;
   const bool seen = state.nodes.at(step.node).verdict_index > newest->index;
-  return !seen && state.now < step.began + kWellFor && !FETTLE_MUTANT(core_old_verdict_counts);
+  return !seen && state.now < step.began + kWellFor;
 }
 
 /// The program that reboots a host returns at once. Nodes that look healthy before it takes effect
@@ -247,7 +245,7 @@ Wait idle_wait(const State& state, const Run& run) {
                                       " is in service: there is no last response to wait for")};
   }
   const auto lost = run.planned ? lost_director(state, name) : std::nullopt;
-  if (lost && !FETTLE_MUTANT(core_lost_director_is_idle)) {
+  if (lost) {
     const std::string why = "the " + balancer_word(state) + " on " + *lost + " cannot be asked";
     return {.reason = why, .late = why + ", and may still send requests to " + name};
   }
@@ -347,7 +345,6 @@ Wait passes_wait(const State& state, const Run& run) {
   if (!passes(state, step.node, probe->question())) return wait;
   const bool goes_on = step.state == StepState::Waiting && step.next_attempt != kNever;
   wait.again = goes_on ? step.next_attempt : state.now + passes_take(*probe, count);
-  if (FETTLE_MUTANT(core_verified_at_once)) wait.again = state.now;
   wait.over = wait.again <= state.now;
   if (wait.over) wait.reason = step.node + " passes " + name;
   return wait;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/observed.h"
 #include "core/health/panic.h"
@@ -43,10 +42,7 @@ bool isolates(const StepProgress& step, const std::string& node) {
 
 /// Passed in no time. Whatever else comes first, such as a program, may take long: it must not keep
 /// a dead node in traffic.
-bool takes_no_time(Does does) {
-  const bool any = FETTLE_MUTANT(core_dead_node_awaits_program) && does != Does::TakeOut;
-  return does == Does::Tell || any;
-}
+bool takes_no_time(Does does) { return does == Does::Tell; }
 
 /// It begins by taking out the node that it is for.
 bool isolates_first(const State& state, const std::string& name, const PlaybookSpec& playbook) {
@@ -66,18 +62,12 @@ bool isolates_next(const Run& run, const std::string& node) {
   return false;
 }
 
-/// The newest of the runs for the node's incident that ended failed.
-bool failed_last(const State& state, const NodeState& node) {
-  const auto failed = [](const Run& run) { return run.state == RunState::Failed; };
-  return node.incident && newest_run(state, state.incidents.at(*node.incident), failed) != nullptr;
-}
-
 /// A playbook that succeeded for this incident runs again only if it took the node out and the node
 /// is back in service. One that repaired the last node where it is does not begin anew: it would
 /// never end.
 bool already_done(const State& state, const NodeState& node, const PlaybookSpec& playbook) {
   const Tried* tried = tried_for(state, node, playbook.name);
-  if (tried == nullptr || !tried->succeeded || FETTLE_MUTANT(core_repairs_for_ever)) return false;
+  if (tried == nullptr || !tried->succeeded) return false;
   return !tried->left || node.admin != Admin::InService;
 }
 
@@ -353,7 +343,6 @@ std::optional<Intent> traffic_intent(const Weighed& at, const ServiceSpec& servi
     return wanted ? wanted : again;
   }
   std::optional<Intent> wanted;
-  if (FETTLE_MUTANT(core_failed_run_keeps_out) && failed_last(state, node)) return again;
   if (is_unfit(node) && !out && service.builtin != BuiltIn::Off && !open.isolates) {
     const bool left_to_repair = repair && isolates_first(state, name, repair->playbook) &&
                                 repair->holds.empty() && repair->playbook.mode == Mode::Enforce;
@@ -510,8 +499,8 @@ bool is_held(const std::optional<Intent>& intent) { return intent && !intent->ho
 Time earliest_end(const State& state, const std::string& name, const Plan& plan) {
   const NodeState& node = state.nodes.at(name);
   // The proof of a hang lifts limits that have no end of their own.
-  const bool awaits_proof = state.level >= kGateWhatIsLeft && node.verdict == Verdict::Down &&
-                            node.hung_at > state.now && !FETTLE_MUTANT(core_proof_wakes_nobody);
+  const bool awaits_proof =
+      state.level >= kGateWhatIsLeft && node.verdict == Verdict::Down && node.hung_at > state.now;
   Time due = std::min(awaits_proof ? node.hung_at : kNever, port_wait_due(state, name));
   for (const PlaybookSpec& playbook : state.spec.playbooks) {
     if (!takes(playbook, node)) continue;

@@ -1,7 +1,5 @@
 #include "core/state/codec.h"
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 template void fields(Reader&, Spec&);
@@ -21,7 +19,7 @@ Result<LogEntry> decode_entry(std::string_view bytes, std::uint32_t supported) {
   Reader head(bytes);  // what follows the level may be of a kind that this version does not know
   std::uint32_t level = 0;
   head(level);
-  if (head.ok() && level > supported && !FETTLE_MUTANT(core_level_beyond_applied)) {
+  if (head.ok() && level > supported) {
     return fail(Code::Refused, beyond_level(level, supported));
   }
   return decode<LogEntry>(bytes);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/state/run_facts.h"
 
 namespace fettle::core {
@@ -34,8 +33,7 @@ const Run* run_in_place(const State& state, const std::string& node) {
 bool is_only_node(const State& state, const std::string& node) {
   if (state.level < kGateRestartInPlace || !state.nodes.contains(node)) return false;
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(node).service);
-  return service != nullptr &&
-         (service->nodes.size() == 1 || FETTLE_MUTANT(core_last_of_several_in_place));
+  return service != nullptr && service->nodes.size() == 1;
 }
 
 bool restarts_in_place(const State& state, const Run& run, const std::string& node) {
@@ -89,8 +87,7 @@ bool is_service_paused(const State& state, const std::string& service) {
 bool is_fit_to_return(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   return node.verdict == Verdict::Healthy ||
-         (node.verdict == Verdict::Degraded && !is_stalled(node) && is_only_node(state, name) &&
-          !FETTLE_MUTANT(core_degraded_only_node_stays_out));
+         (node.verdict == Verdict::Degraded && !is_stalled(node) && is_only_node(state, name));
 }
 
 }  // namespace fettle::core

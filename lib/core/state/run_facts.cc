@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 bool takes_capacity(const Run& run) {
@@ -46,8 +44,6 @@ bool is_planned_work(const State& state, const Incident& incident) {
 bool attempt_is_closed(const Run& run) {
   if (run.step >= run.steps.size()) return true;
   const auto& tasks = run.steps[run.step].tasks;
-  const auto done = [](const TaskProgress& task) { return task.state == TaskState::Done; };
-  if (std::ranges::any_of(tasks, done) && FETTLE_MUTANT(core_one_director_enough)) return true;
   return std::ranges::none_of(
       tasks, [](const TaskProgress& task) { return task.state == TaskState::Open; });
 }

@@ -8,9 +8,9 @@
 #include <set>
 #include <string>
 
-#include "base/check.h"
 #include "base/rng.h"
 #include "core/act/executor.h"
+#include "tests/sim/mutants/switches.h"
 
 namespace fettle::core {
 namespace {

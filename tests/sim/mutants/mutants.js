@@ -1,12 +1,13 @@
 // The planted defects (docs/dev/simulator.md): switches each on, by name, in the simulator's build, and
 // counts as found the one that every profile or story named for it in table.json finds. Also
-// compares the table with the sources: a switch without a line, or a line without a switch, is an
-// error. Owns nothing; ./dev mutants and the tests drive it.
+// compares the table with defects/: a switch without a line, or a line without a switch, is an
+// error. Owns nothing; ./dev mutants drives it.
 'use strict';
 
 const { execFile } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
+const { defectsOf, readSubstitutions } = require('./substitutions.js');
 
 const SEEDS_MAX = 2000;
 /** Ways to find a defect that are no profile of the simulator: programs of stories. */
@@ -20,19 +21,6 @@ const STORY_MS = 60_000;
 const ROOT = path.join(__dirname, '../../..');
 
 const table = () => JSON.parse(fs.readFileSync(path.join(__dirname, 'table.json'), 'utf8'));
-
-/** The names that the sources of `core`, `raft`, `group` and the gateway switch on. */
-function switches() {
-  const names = new Set();
-  for (const folder of ['lib/core', 'lib/raft', 'lib/group', 'gateway']) {
-    for (const file of fs.readdirSync(path.join(ROOT, folder), { recursive: true })) {
-      if (!/\.(cc|h)$/.test(file)) continue;
-      const text = fs.readFileSync(path.join(ROOT, folder, file), 'utf8');
-      for (const [, name] of text.matchAll(/FETTLE_MUTANT\((\w+)\)/g)) names.add(name);
-    }
-  }
-  return names;
-}
 
 /** What differs between the table and the sources; empty: nothing. */
 function differences(known, used) {
@@ -90,8 +78,8 @@ function shown(seen) {
 }
 
 function checkTable() {
-  const differ = differences(table(), switches());
-  if (differ.length > 0) throw new Error(`table.json and the sources differ: ${differ.join(', ')}`);
+  const differ = differences(table(), new Set(readSubstitutions().flatMap(defectsOf)));
+  if (differ.length > 0) throw new Error(`table.json and defects/ differ: ${differ.join(', ')}`);
 }
 
 async function hunt(order) {
@@ -120,30 +108,8 @@ async function hunt(order) {
   return { mutants: names.length, found: names.length - survivors.length, survivors, by };
 }
 
-/** The names that stand somewhere in a program; stripped or not, a switch keeps its name. */
-function namesIn(program) {
-  const bytes = fs.readFileSync(program);
-  return Object.keys(table()).filter((name) => bytes.includes(name));
-}
-
-function absentFrom(programs, bin) {
-  checkTable();
-  const known = Object.keys(table()).length;
-  // A release build drops the code that the simulator never calls, so the stories count too.
-  const withThem = ['fettle-sim', STORIES.rule].map((name) => path.join(bin, name));
-  const there = new Set(withThem.flatMap(namesIn));
-  if (there.size !== known) {
-    throw new Error(`${withThem.join(' and ')} hold ${there.size} of ${known} switches`);
-  }
-  for (const program of programs) {
-    const names = namesIn(program);
-    if (names.length > 0) throw new Error(`${program} holds ${names.join(', ')}`);
-    console.log(`${program}: none of ${known}`);
-  }
-}
-
 function parse(args) {
-  const order = { bin: path.join(ROOT, 'build/release/bin'), jobs: 2, output: '', absent: [] };
+  const order = { bin: path.join(ROOT, 'build/release/bin'), jobs: 2, output: '' };
   for (let i = 0; i < args.length; i += 2) {
     const [word, value] = [args[i], args[i + 1]];
     if (value === undefined) throw new Error(`${word} needs a value`);
@@ -151,7 +117,6 @@ function parse(args) {
     else if (word === '--bin') order.bin = path.resolve(value);
     else if (word === '--jobs') order.jobs = Number(value);
     else if (word === '--only') order.only = value.split(',');
-    else if (word === '--absent-from') order.absent.push(value);
     else throw new Error(`unknown argument ${word} ${value}`);
   }
   const unknown = (order.only ?? []).filter((name) => !(name in table()));
@@ -161,7 +126,6 @@ function parse(args) {
 
 async function main(args) {
   const order = parse(args);
-  if (order.absent.length > 0) return absentFrom(order.absent, order.bin);
   const result = await hunt(order);
   if (order.output === 'json') console.log(JSON.stringify(result));
   else console.log(`${result.found} of ${result.mutants} planted defects found`);

@@ -4,7 +4,7 @@
 #include <iostream>
 #include <string_view>
 
-#include "base/check.h"
+#include "tests/sim/mutants/switches.h"
 
 int main(int argc, char** argv) {
   testing::InitGoogleTest(&argc, argv);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/requests/usual.h"
 
 namespace fettle::core {
@@ -88,7 +87,6 @@ void UsageMeter::follow_preparation(const ProcessSample& sample) {
   using enum ActivitySign;
   for (auto& [sign, left] : earned_) left -= had_cpu_for_;
   std::erase_if(earned_, [](const auto& sign) { return sign.second <= Duration{0}; });
-  if (FETTLE_MUTANT(judge_hindered_step_is_a_hang)) return;
 
   const std::uint64_t growth = own_growth(sample);
   const bool rests = sample.at - rests_since_ >= kIdleFor;

@@ -33,17 +33,14 @@ bool NodeWork::stands_still(Time now) const {
 }
 
 bool NodeWork::hangs(Time now, Duration hang_after) const {
-  if (FETTLE_MUTANT(outage_silence_is_a_stall)) return true;
-  if (!blocked.empty() && !FETTLE_MUTANT(outage_blocked_health_is_silence)) return true;
-  if (now - silent_since.value_or(now) >= hang_after && !FETTLE_MUTANT(outage_no_hang_after))
-    return true;
-  return FETTLE_MUTANT(outage_gateway_is_not_asked) ? has_counters(now)
-                                                    : stalled.value_or(has_counters(now));
+  if (!blocked.empty()) return true;
+  if (now - silent_since.value_or(now) >= hang_after) return true;
+  return stalled.value_or(has_counters(now));
 }
 
 void NodeWork::listed(std::set<std::uint64_t> ids, Duration hang_after, Time now) {
   waiting = std::ssize(ids);
-  if (!silent_since || FETTLE_MUTANT(outage_queue_behind_long_response_counts)) return;
+  if (!silent_since) return;
   if (first && !first->empty() && !hangs(now, hang_after)) given_up.clear();
   if (first) std::erase_if(ids, [this](std::uint64_t id) { return !first->contains(id); });
   first = std::move(ids);
@@ -84,8 +81,7 @@ void NodeWork::take_readings(const Sample& sample) {
   }
   const EngineCounters now = EngineCounters::of(sample);
   if (!now.heartbeat) return;
-  if (now.moved_since(std::exchange(counters, now)) && !FETTLE_MUTANT(outage_counters_are_no_life))
-    lives(sample.at);
+  if (now.moved_since(std::exchange(counters, now))) lives(sample.at);
   read_at = sample.at;
 }
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
-
 namespace fettle::core {
 namespace {
 
@@ -15,7 +13,6 @@ std::int64_t growth_of(std::uint64_t before, std::uint64_t now) {
 
 bool is_more_than_comments(std::uint64_t bytes, Duration within) {
   const auto seconds = static_cast<std::uint64_t>(within / std::chrono::seconds(1));
-  if (FETTLE_MUTANT(outage_comments_are_life)) return bytes > 0;
   return bytes > OutageJudge::kIdleBytesPerSecond * (seconds + 1);
 }
 
@@ -32,7 +29,6 @@ bool is_error(const EndedRequest& request) {
 bool was_given_up(const EndedRequest& request) {
   constexpr std::uint64_t kHeaderBytes = 1024;
   const std::uint64_t body = request.bytes - std::min(request.bytes, kHeaderBytes);
-  if (FETTLE_MUTANT(outage_cancelled_is_given_up)) return request.ending == Ending::Left;
   return request.ending == Ending::Left && request.took >= OutageJudge::kPatienceMin &&
          !is_more_than_comments(body, request.took);
 }
@@ -73,8 +69,7 @@ void OutageJudge::probed(const Sample& sample, Outcome counted) {
 void OutageJudge::take_canary(NodeWork& node, Outcome outcome, Time at) {
   const bool passed = outcome == Outcome::Pass || outcome == Outcome::Slow ||
                       outcome == Outcome::Warned || outcome == Outcome::Differs;
-  node.canary_fails =
-      !passed && (node.canary_has_passed || FETTLE_MUTANT(outage_unproven_canary_counts));
+  node.canary_fails = !passed && node.canary_has_passed;
   const bool alone = node.counted ? node.running == 0 : node.has_counters(at);
   if (passed) {
     node.canary_has_passed = posts_ = true;
@@ -85,7 +80,7 @@ void OutageJudge::take_canary(NodeWork& node, Outcome outcome, Time at) {
   } else if (node.canary_fails && !is_slowness(outcome) && outcome != Outcome::Full) {
     node.failed_canaries.add(at);
     canary_failed_at_ = at;
-  } else if (node.canary_fails && (alone || FETTLE_MUTANT(outage_queued_canary_counts))) {
+  } else if (node.canary_fails && alone) {
     // It waited behind no user. Where users cannot be counted, the counters tell if it stood still.
     node.has_work(at);
     node.late_canaries.add(at);
@@ -109,8 +104,7 @@ void OutageJudge::polled(const DirectorWatch& watch, const DirectorLook& look, b
   const bool same_process = std::exchange(process_, look.process) == look.process;
   const std::int64_t errors = growth_of(std::exchange(errors_, look.unanswered), look.unanswered);
   take_queue(watch, look, at);
-  if (same_process && errors > 0 && !(look.rescues && logged) &&
-      !FETTLE_MUTANT(outage_unlogged_errors_are_lost)) {
+  if (same_process && errors > 0 && !(look.rescues && logged)) {
     unlogged_.add(at, errors);
     if (!logged || unlogged_.count(at) >= kFailedMin) failed_at_ = at;
   }
@@ -174,15 +168,14 @@ void OutageJudge::take_running(const RequestsLook& requests, Time at) {
   for (const RequestLook& request : requests.running) {
     NodeWork* node = node_at(request.server);
     if (node == nullptr || !request.speaks) continue;
-    if (!request.client_paced || FETTLE_MUTANT(outage_idle_connections_wait))
-      waiting[node].insert(request.id);
+    if (!request.client_paced) waiting[node].insert(request.id);
     if (request.answered == 0) continue;  // its first bytes are the header
     bytes_[request.id] = request.answered;
     const auto known = before.find(request.id);
     if (known == before.end()) continue;
     const auto more = static_cast<std::uint64_t>(growth_of(known->second, request.answered));
     if (more > 0) node->grew_at = at;
-    if (!is_more_than_comments(more, between) || FETTLE_MUTANT(outage_tokens_are_no_life)) continue;
+    if (!is_more_than_comments(more, between)) continue;
     node->lives(at);
     ledger_.end_streak();
   }
@@ -197,11 +190,8 @@ void OutageJudge::ended(const EndedRequest& request, Time at) {
   NodeWork* node = node_at(request.server);
   if (node != nullptr && request.speaks) node->used_at = at;
   const bool error = is_error(request);
-  const bool is_full =
-      request.status == kTooManyRequests && !FETTLE_MUTANT(outage_full_is_no_failure);
-  if (request.is_attempt && (error || is_full || request.overtaken) &&
-      !FETTLE_MUTANT(outage_failed_attempt_counts))
-    return;
+  const bool is_full = request.status == kTooManyRequests;
+  if (request.is_attempt && (error || is_full || request.overtaken)) return;
   if (error) unlogged_.add(at, -1);
   posts_ = posts_ || request.speaks;
   // A load balancer's own 408 is for a client that sent no request.
@@ -234,7 +224,7 @@ void OutageJudge::ended(const EndedRequest& request, Time at) {
   if (is_whole) {
     node->lives(at);
     node->usual_wait.add(seconds_in(request.streamed ? request.first_token : request.took), at);
-  } else if (was_given_up(request) && !FETTLE_MUTANT(outage_given_up_is_no_failure)) {
+  } else if (was_given_up(request)) {
     node->has_work(at - request.took);
     node->given_up.add(at);
   }
@@ -243,7 +233,7 @@ void OutageJudge::ended(const EndedRequest& request, Time at) {
 /// A fatal request is refused while the service is healthy.
 void OutageJudge::rescued(const RescuedRequest& request, Time at) {
   if (is_saved(request.result) || request.result == Rescue::Ended ||
-      (request.result == Rescue::Refused && !FETTLE_MUTANT(outage_refused_body_counts)))
+      request.result == Rescue::Refused)
     return;
   // A repeat begins no outage, but it shows that one goes on.
   if (repeats_.repeats(request, at) && outage_.harm.clause.empty()) return;
@@ -252,9 +242,7 @@ void OutageJudge::rescued(const RescuedRequest& request, Time at) {
   if (counts(request.speaks) && !only_waited) failed_.add(failed_at_ = at);
 }
 
-bool OutageJudge::counts(bool speaks) const {
-  return speaks || !posts_ || FETTLE_MUTANT(outage_gets_are_service);
-}
+bool OutageJudge::counts(bool speaks) const { return speaks || !posts_; }
 
 void OutageJudge::take_loss(const RescuedRequest& request, Time at) {
   parts_.lost(request, at);
@@ -284,16 +272,13 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
   int failing = 0;
   for (const auto& [name, node] : nodes_) {
     if (node.gets_traffic) failing += node.canary_fails ? 1 : -1;
-    if (!node.stands_still(now) || FETTLE_MUTANT(outage_headers_are_service))
-      all.served += node.headers.count(now);
+    if (!node.stands_still(now)) all.served += node.headers.count(now);
   }
   for (const auto& [name, node] : nodes_) {
-    const bool canaries_count =
-        node.gets_traffic && (failing > 0 || FETTLE_MUTANT(outage_one_nodes_canaries_count));
+    const bool canaries_count = node.gets_traffic && failing > 0;
     if (canaries_count) add_failed(node.failed_canaries);
     // What is left at an isolated node is no outage while the others serve.
-    const bool spared =
-        !node.gets_traffic && all.served > 0 && !FETTLE_MUTANT(outage_isolated_node_counts);
+    const bool spared = !node.gets_traffic && all.served > 0;
     if (!node.stands_still(now) || spared) continue;
     const Duration silent_for = now - node.silent_since.value_or(now);
     all.still_for = std::min(all.still_for.value_or(silent_for), silent_for);
@@ -312,7 +297,7 @@ OutageJudge::Tally OutageJudge::tally(Time now) const {
 
 void OutageJudge::add_queue(Tally& all, Time now) const {
   const Duration queued_for = now - std::max({queued_since_, served_at_, queue_usual_until_});
-  if (queued_ == 0 || queued_for < kTimeToRepair || FETTLE_MUTANT(outage_no_server_is_none)) return;
+  if (queued_ == 0 || queued_for < kTimeToRepair) return;
   all.still += queued_;
   all.still_for = std::max(all.still_for.value_or(queued_for), queued_for);
   const auto is_up = [](const auto& one) {
@@ -341,11 +326,9 @@ OutageJudge::Outage OutageJudge::find_outage(const Tally& all, Time now) const {
   const bool canary_saw = now - canary_failed_at_ < RecentCount::kWindow;
   const Time good_at = std::max(served_at_, canary_saw ? canary_passed_at_ : Time{});
   const bool goes_on = good_at - bad_at_ < std::chrono::seconds(1);
-  const bool one_will_do = all.is_hopeless || FETTLE_MUTANT(outage_one_request_is_enough);
-  const bool most = minute.lost > minute.served || FETTLE_MUTANT(outage_few_are_most);
-  const bool lasts =
-      ((all.still > 0 || all.old) && goes_on) || FETTLE_MUTANT(outage_repaired_failures_count);
-  if (minute.lost >= (one_will_do ? 1 : kFailedMin) && most && lasts) {
+  const bool most = minute.lost > minute.served;
+  const bool lasts = (all.still > 0 || all.old) && goes_on;
+  if (minute.lost >= (all.is_hopeless ? 1 : kFailedMin) && most && lasts) {
     return {.harm = {minute.in_words() + " failed or stood still within a minute",
                      user_errors_.commonest(now - RecentCount::kWindow)},
             .age = std::max(all.failing_for, all.still_for.value_or(Duration{0}))};
@@ -382,8 +365,7 @@ bool OutageJudge::is_over(const Tally& all, Time now) const {
   const bool canary_counts = !users_failed && !held_requests_wait();
   const Time good_at = std::max(served_at_, canary_counts ? canary_passed_at_ : Time{});
   const bool few_fail = good_at > bad_at_ - kOverAfter && all.served > 0 && all.served >= 2 * bad;
-  const bool quiet = bad == 0 && FETTLE_MUTANT(outage_ends_without_good_news);
-  return few_fail || quiet || good_at - bad_at_ >= kOverAfter;
+  return few_fail || good_at - bad_at_ >= kOverAfter;
 }
 
 /// The lost share is no news beside a part that fails. It ends below a twentieth.

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/requests/probe_check.h"
 
 namespace fettle::core {
@@ -41,7 +40,7 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
   Says says = says_of(sample, counted, result.has_passed);
   // A canary that was not sent, as after a runner's death, is no second witness.
   const bool only_remembers = says == Says::Nothing && result.says == Says::Wrong;
-  if (says == Says::Passes || says == Says::Wrong || FETTLE_MUTANT(judge_nonsense_is_forgotten)) {
+  if (says == Says::Passes || says == Says::Wrong) {
     looks_wrong_ = false;
   } else if (result.says == Says::Wrong) {
     says = Says::Wrong;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 void CircuitBreaker::review(const Signs& signs, Time now) {
@@ -42,12 +40,12 @@ bool CircuitBreaker::may_try(const Signs& signs, Time now) const {
   const Duration hold =
       std::min(kFirstHold * (std::int64_t{1} << std::min(doublings_, 16U)), kHoldMax);
   // A node that still gets requests is being tried all the time.
-  return !signs.gets_requests && now - held_since_ >= hold && !FETTLE_MUTANT(judge_no_trial);
+  return !signs.gets_requests && now - held_since_ >= hold;
 }
 
 void CircuitBreaker::open(DivertCause cause, Time now) {
   const bool relapse = state_ == State::HalfOpen;
-  doublings_ = relapse && !FETTLE_MUTANT(judge_no_back_off) ? doublings_ + 1 : 0;
+  doublings_ = relapse ? doublings_ + 1 : 0;
   was_spared_ = failed_trial_ = relapse && was_spared_;
   canary_objected_ = false;
   state_ = State::Open;

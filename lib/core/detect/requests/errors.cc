@@ -8,8 +8,6 @@
 #include <set>
 #include <tuple>
 
-#include "base/check.h"
-
 namespace fettle::core {
 namespace errors {
 
@@ -153,7 +151,6 @@ std::optional<double> share_in(const RequestTable& table, const Question& questi
 /// served there, does not count. Any other counts once, or twice if many fail.
 Allowance allowance_of(const Peers<RequestTable>& peers, const Question& question,
                        const ErrorFinding& alone) {
-  if (FETTLE_MUTANT(judge_one_client_counts_for_all)) return {};
   Allowance allowance{.others = alone.clients >= kManyClients ? 2U : 1U};
   for (const RequestTable* peer : peers) {
     for (const Row& row : peer->by_end()) {

@@ -4,7 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/outage/outage_judge.h"
 #include "core/model/hang_limits.h"
 
@@ -63,7 +62,6 @@ void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, O
 /// Evidence belongs to one life of a process. The breaker's back-off and what is usual outlive it.
 void JudgedNode::begin_life(Time at) {
   found_.restarted_at = at;
-  if (FETTLE_MUTANT(judge_evidence_outlives_process)) return;
   table_.forget_ended();
   canaries_.forget();
   pending_.restarted(at);
@@ -122,8 +120,7 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
                                       ProbeCalls& calls, Time at) {
   const bool stands = found_.silence.level >= TestFinding::Suspect;
   // Its process has ended, though its report comes only now.
-  const bool outlived =
-      at - request.took < found_.restarted_at && !FETTLE_MUTANT(judge_late_report_counts);
+  const bool outlived = at - request.took < found_.restarted_at;
   // An overtaken attempt adds to the node's pause, so that work can still refute it. Beside another
   // model or rank that works there is no pause, and it has failed.
   const bool works = request.overtaken ? found_.silence.overdue && !found_.silence.stalled
@@ -279,8 +276,7 @@ bool JudgedNode::all_time_out(Time now) const {
   const Duration least = found_.setting.given_up_after;
   if (least == Duration{0} || may_run_ || !progress_.clients_gave_up(now)) return false;
   // Until the most patient client left, all may have waited behind its one long response.
-  const int times = FETTLE_MUTANT(judge_queue_proves_a_hang) ? 0 : 2;
-  const Duration after = std::max(least, times * progress_.unanswered().longest);
+  const Duration after = std::max(least, 2 * progress_.unanswered().longest);
   const bool enough = peers_.empty() ? progress_.unanswered().abandoned >= kRequestsMin
                                      : breaker_.failed_trial() && found_.stands_alone(now);
   return enough && stands_since_ <= now - after;
@@ -348,8 +344,7 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
       breaker_.cause() == DivertCause::Waiting || breaker_.cause() == DivertCause::Slow;
   const bool proven =
       found_.silence.shows(TestFinding::Proof) || found_.slowness.shows(TestFinding::Proof);
-  const bool keeps_clients =
-      setting.sticky && is_pause && !proven && !FETTLE_MUTANT(judge_pause_moves_sessions);
+  const bool keeps_clients = setting.sticky && is_pause && !proven;
   view.suspected = found_.in_traffic && !keeps_clients ? breaker_.cause() : DivertCause::None;
   view.convicted = breaker_.conviction();
   const bool is_accused = view.suspected != DivertCause::None || view.convicted != Conviction::None;
@@ -383,8 +378,7 @@ UserActivity JudgedNode::activity() const {
 /// Out of traffic a node has no users, so only silence goes on speaking against it there.
 UsersSay JudgedNode::say(Time now) const {
   const auto& [errors, slowness] = std::tie(found_.errors, found_.slowness);
-  const bool stands = found_.stands_alone(now) &&
-                      (found_.in_traffic || !FETTLE_MUTANT(judge_isolation_erases_evidence));
+  const bool stands = found_.stands_alone(now);
   const Duration waited = in_duration(stands ? found_.silence.seconds : 0);
   const auto as = [&](Outcome outcome, const char* why) {
     return UsersSay{

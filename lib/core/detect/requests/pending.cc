@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/engine_counters.h"
 #include "core/detect/requests/probe_check.h"
 
@@ -27,7 +26,7 @@ void PendingRequests::probed(const Sample& sample, Outcome counted) {
   if (counted == Outcome::Timeout) {
     timeouts_.try_emplace(sample.probe, Timeouts{ended, ended}).first->second.newest = ended;
   } else if (timeouts_.erase(sample.probe) > 0 && counted == Outcome::Pass) {
-    cause_since_ = FETTLE_MUTANT(core_silence_outlasts_a_pass) ? cause_since_ : ended;
+    cause_since_ = ended;
   }
   if (!drain_ || sample.at < drain_->since + kReachesGauges) return;
   const EngineCounters gauges = EngineCounters::of(sample);
@@ -43,7 +42,7 @@ bool PendingRequests::is_confirmed(const Poll& poll) const {
   if (!is_slowness(*cause_) || !ran_) return true;
   if (!probed_ || poll.at - *probed_ >= ProbeCheck::kProbeGoneAfter)
     return poll.at - *ran_ >= kOthersAskWithin;
-  const bool served = poll.served_at >= *ran_ || FETTLE_MUTANT(core_no_time_to_drop_work);
+  const bool served = poll.served_at >= *ran_;
   const auto failed = failed_.find(*cause_);
   return failed != failed_.end() && failed->second > (served ? *ran_ : *ran_ + kDropsWorkWithin);
 }
@@ -52,7 +51,7 @@ bool PendingRequests::is_confirmed(const Poll& poll) const {
 /// times out there has had its full timeout after that.
 bool PendingRequests::had_time(Time at) const {
   const Time asked = timeouts_.empty() ? at : failed_.at(Outcome::Timeout);
-  return asked > awaited_ + kDropsWorkWithin || FETTLE_MUTANT(core_giving_up_proves_hang);
+  return asked > awaited_ + kDropsWorkWithin;
 }
 
 Pending PendingRequests::pending(const Poll& poll, bool may_run) const {
@@ -87,7 +86,7 @@ void PendingRequests::describe(const Poll& poll, ServerView& view) {
   const bool runs = poll.runs || may_run;
   if (runs) ran_ = at;
   // A node with peers can leave traffic. Once it is free, its probe shows whether it hangs.
-  const bool empties = poll.has_peers && !timeouts_.empty() && !FETTLE_MUTANT(core_queue_is_a_hang);
+  const bool empties = poll.has_peers && !timeouts_.empty();
   if (runs && (poll.given_up_after == Duration{0} || (empties && !hung_))) awaited_ = at;
   std::erase_if(timeouts_, [at](const auto& probe) {
     return at - probe.second.newest >= ProbeCheck::kProbeGoneAfter;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-
 namespace fettle::core {
 namespace {
 
@@ -65,8 +63,7 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   if (in_time && newest.served >= since_ && (served_new || !(refuses_ && broke)))
     return Evidence::Answers;
   if (broke && (!served_new || newest.broke > newest.served)) return Evidence::Fails;
-  if (usual_pause && !refuses_ && !FETTLE_MUTANT(judge_no_pause_explained))
-    return Evidence::Answers;
+  if (usual_pause && !refuses_) return Evidence::Answers;
   if (works_silently(progress, silence, now)) return Evidence::None;
   const bool peer_served = seconds_in(now - peer_served_at) < pause.seconds;
   return progress.waits().requests > 0 && peer_served && pause.seconds >= patience ? Evidence::Waits

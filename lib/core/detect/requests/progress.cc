@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/outage/outage_judge.h"
 
 namespace fettle::core {
@@ -97,7 +96,7 @@ void Progress::find_due(Time at) {
     if (request.due != TokensDue::FromStart) in_the_way = std::min(in_the_way, request.began);
     if (request.excused) continue;
     if (first == nullptr || request.began < first->began) first = &request;
-    const bool owes = request.due != TokensDue::Never || FETTLE_MUTANT(judge_tool_call_is_a_stall);
+    const bool owes = request.due != TokensDue::Never;
     const Time since = std::max({request.marked, worked_[request.model], newest_.engine});
     if (owes && request.has_tokens) waits_.next_token = std::min(waits_.next_token, since);
   }
@@ -105,7 +104,7 @@ void Progress::find_due(Time at) {
   for (auto& [id, request] : list_) request.may_load |= request.model != first->model;
   if (std::exchange(first_began_, first->began) != first->began) first_since_ = at;
   const bool is_free = first->began + kTogether < in_the_way && !first->may_load;
-  if (!first->has_tokens && (is_free || FETTLE_MUTANT(judge_any_first_token_is_due)))
+  if (!first->has_tokens && is_free)
     waits_.first_token = std::max({first_since_, worked_[first->model], newest_.engine});
 }
 
@@ -116,8 +115,8 @@ std::uint64_t Progress::unread_bytes(Time since) const {
     // It has been read if a later one has, at an engine that takes them in their order.
     const bool read = counters_.memory && request.due == TokensDue::Never &&
                       newest_.served_began > request.began + kTogether;
-    const bool late = request.marked > since && !FETTLE_MUTANT(judge_late_prompt_excuses);
-    if (request.has_tokens || read || late || FETTLE_MUTANT(judge_long_prompt_is_silence)) continue;
+    const bool late = request.marked > since;
+    if (request.has_tokens || read || late) continue;
     all += request.request_bytes;
     largest = std::max(largest, request.request_bytes);
   }
@@ -140,7 +139,7 @@ bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at)
   const bool is_prompt = seen.target == 0 || is_language_model();
   request.request_bytes = is_prompt ? seen.request_bytes.value_or(0) : 0;
   request.due = seen.client_paced ? TokensDue::Never : seen.due;
-  request.model = FETTLE_MUTANT(judge_any_model_refutes) ? 0 : seen.model;
+  request.model = seen.model;
   const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
   // With tools it may come late, which only errs towards patience. Agents send no other requests.
   const bool shows_speed =
@@ -157,9 +156,7 @@ bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at)
 bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
   if (bytes == 0) return false;
   const double seconds = seconds_in(at - request.marked);
-  const double least = FETTLE_MUTANT(judge_comments_are_progress)
-                           ? 1
-                           : OutageJudge::kIdleBytesPerSecond * std::max(1.0, seconds);
+  const double least = OutageJudge::kIdleBytesPerSecond * std::max(1.0, seconds);
   const bool header = !std::exchange(request.has_header, true);
   const bool grew = !header && double(bytes) >= double(request.marked_bytes) + least;
   request.bytes = bytes;
@@ -181,11 +178,11 @@ void Progress::ended(const EndedRequest& request, Time at) {
     prompts_.first_token(bytes, unread_bytes_, began, began + request.first_token);
   if (!request.streamed || !counters_.memory) prompts_.is_free(at);
   if (request.ending == Ending::Whole) served(request.streamed, began, request.model, at);
-  if (request.ending != Ending::Left || FETTLE_MUTANT(judge_abandoned_is_no_work)) return;
+  if (request.ending != Ending::Left) return;
   ++unanswered_.abandoned;
   if (request.overtaken && request.streamed && request.bytes > 0) ++unanswered_.moved_streams;
   unanswered_.longest = std::max(unanswered_.longest, request.took);
-  if (request.overtaken || FETTLE_MUTANT(judge_engine_drops_work_at_once)) return;
+  if (request.overtaken) return;
   if (request.bytes == 0) unanswered_.prompt_bytes = std::max(unanswered_.prompt_bytes, bytes);
   unanswered_.may_run = unanswered_.may_run || request.due == TokensDue::Never;
 }
@@ -219,7 +216,7 @@ bool Progress::clients_gave_up(Time now) const {
   if (has_counters || unanswered_.abandoned < 2) return false;
   const bool patient =
       running_ > 0 && now - waits_.oldest_began > unanswered_.longest + kPollGapMax;
-  return !patient || FETTLE_MUTANT(judge_patient_client_overlooked);
+  return !patient;
 }
 
 void Progress::worked(Time at) {

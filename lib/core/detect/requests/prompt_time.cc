@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/requests/usual.h"
 
@@ -34,13 +33,13 @@ void PromptTime::first_token(std::uint64_t bytes, std::uint64_t all_bytes, Time 
 double PromptTime::explains(std::optional<std::uint64_t> bytes, bool reports_memory) const {
   // About half of the canary's prompt. Without a canary, it is read at 100 tokens a second.
   constexpr double kCanaryBytes = 40, kUnknownSeconds = 0.2;
-  const bool unknown = canaries_.empty() && !FETTLE_MUTANT(judge_unknown_speed_is_quick);
+  const bool unknown = canaries_.empty();
   std::pair canary(unknown ? kUnknownSeconds : 0, 0.0);
   for (const auto& [model, took] : canaries_) canary = std::max(canary, took);
   const double at_most = canary.first / kCanaryBytes, at_least = canary.second / kCanaryBytes;
   const double unproven =
       at_most / (1 + (double(bytes ? largest_ : kChunkBytes) / kSmallPromptBytes));
-  const double per_byte = reports_memory || FETTLE_MUTANT(judge_cached_prompts_teach_speed)
+  const double per_byte = reports_memory
                               ? std::min(at_most, std::max({at_least, unproven, slowest_}))
                               : std::max(at_most, slowest_);
   return double(bytes.value_or(kChunkBytes)) * per_byte;

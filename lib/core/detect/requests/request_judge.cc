@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 /// Adds `at` to `times`, unless they have `most` within `span` already.
@@ -107,9 +105,8 @@ void RequestJudge::spare_peers(JudgedNode& node, Time at) const {
 }
 
 bool RequestJudge::may_divert(JudgedNode& node, bool suspected, bool needs_reload, Time at) {
-  const bool is_free = !needs_reload || FETTLE_MUTANT(judge_reloads_unlimited);
   node.diverting = suspected && diverts_ &&
-                   (node.diverting || is_free ||
+                   (node.diverting || !needs_reload ||
                     admit(reloads_, kReloadsPerMinute, std::chrono::minutes(1), at));
   return node.diverting;
 }

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-
 namespace fettle::core {
 namespace {
 
@@ -17,20 +15,17 @@ RequestTable::Result result_of(const EndedRequest& request, bool works) {
     case Ending::Repeated:
       return Result::Failed;
     case Ending::Refused:
-      if (FETTLE_MUTANT(judge_rejections_never_count)) return Result::Unknown;
       return is_overload(request) && works ? Result::Unknown : Result::Rejected;
     case Ending::Left:
     case Ending::NoWord:
       break;
   }
-  if (FETTLE_MUTANT(judge_overtaken_is_no_failure)) return Result::Unknown;
   return request.overtaken && works ? Result::Failed : Result::Unknown;
 }
 
 }  // namespace
 
 void RequestTable::counted(std::uint64_t running, Time at) {
-  if (FETTLE_MUTANT(judge_running_is_missing)) running = 0;
   // Without a log it is not known which requests have ended.
   while (open_.size() > running) open_.pop_front();
   open_.resize(running, std::max(counted_, at - std::chrono::seconds(1)));

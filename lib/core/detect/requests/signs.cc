@@ -83,11 +83,11 @@ bool has_recovered(const NodeFindings& node, const CircuitBreaker& breaker, Cana
 /// A conviction needs a second witness: the canary, a trial, or a sign of a stall that lasts.
 Conviction proof(const NodeFindings& node, const CircuitBreaker& breaker, Canary canary, Time now) {
   if (node.all_time_out) return Conviction::Stalled;
-  const bool stalled = node.silence.stalled || FETTLE_MUTANT(judge_silence_convicts);
   const bool waits =
       canary == Canary::Awaited || node.canary_says() == Says::Late ||
       (canary == Canary::CannotTell && node.silence.overdue && node.stands_alone(now));
-  if (stalled && waits && node.silence.shows(TestFinding::Proof)) return Conviction::Stalled;
+  if (node.silence.stalled && waits && node.silence.shows(TestFinding::Proof))
+    return Conviction::Stalled;
   const ErrorFinding& errors = node.errors;
   if (breaker.cause() != DivertCause::Failures || !errors.shows(TestFinding::Doubt) ||
       node.peers_served_at <= errors.first || (errors.rejections && node.may_be_full)) {

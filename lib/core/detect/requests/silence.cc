@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/check.h"
 #include "core/detect/signals.h"
 
 namespace fettle::core {
@@ -13,8 +12,7 @@ void SilenceTest::update(const Progress& node, Time now) {
   const Progress::Newest& newest = node.newest();
   stalled_ = stalled_ && newest.work <= work_.progress && waits.requests + unanswered.abandoned > 0;
   // Requests that have left a stall would still wait.
-  const bool left =
-      stalled_ && unanswered.abandoned > 0 && !FETTLE_MUTANT(judge_overtaken_stops_waiting);
+  const bool left = stalled_ && unanswered.abandoned > 0;
   const Time silent = std::max(newest.work, now - waits.longest) + Progress::kTogether;
   // The first second of a prompt is a part of the usual pause.
   const double prompt = node.prompt_time(node.unread_bytes(silent)) - seconds_in(kDoubtAfter);
@@ -70,7 +68,7 @@ void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& 
 /// may always be reading one chunk.
 bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, bool canary,
                               Time now) const {
-  if (prepares_ && !FETTLE_MUTANT(judge_compilation_is_a_stall)) return false;
+  if (prepares_) return false;
   const double chunk = sized ? 0 : node.prompt_time(std::nullopt);
   const auto lasts = [&](Time since, double least) {
     const double seconds = node.watched(since, now);
@@ -88,7 +86,7 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   if (const Time due = std::min(waits.first_token, waits.next_token); due != kNever) {
     const double prompts = node.step_time(std::max(moved, due + Progress::kTogether));
     if (node.watched(std::max(moved, due), read) >= std::max(step, prompts)) return true;
-  } else if (node.counters().requests() > 0 || canary || FETTLE_MUTANT(judge_idle_stalls)) {
+  } else if (node.counters().requests() > 0 || canary) {
     const Time since = std::max(moved, now - in_duration(work_.seconds));
     const double least = sized && node.counters().memory ? step + second : std::max(still, chunk);
     const double seconds = node.watched(since, read);
@@ -96,7 +94,7 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   }
 
   // Tokens that are due. Counters have a second to refute that.
-  const bool counts = node.counters().heartbeat && !FETTLE_MUTANT(judge_counters_refute_nothing);
+  const bool counts = node.counters().heartbeat.has_value();
   if (counts && now - read < kDoubtAfter) return false;
   const double patience = std::max(step, kPatienceSeconds);
   // The canary's own long prompt may be ahead.
@@ -106,7 +104,7 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   // An engine that holds a tool call back still serves its counters between two steps.
   if (sized && waits.begun && lasts(std::max(counters_due_, work_.progress), patience)) return true;
   const bool loads = seconds_in(now - rested_at_) <= kPatienceSeconds + second;
-  if (loads && !FETTLE_MUTANT(judge_load_is_a_stall)) return false;
+  if (loads) return false;
   return lasts(waits.first_token, std::max({patience, unseen, 2 * work_.longest.at(now)}));
 }
 
@@ -142,7 +140,7 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
     // The limit is 10 times the usual pause for one request, and twice for very many.
     constexpr double kMany = 8;
     const double weight = double(found.requests) + (node.counters_stand() ? kMany : 0);
-    const double usual = FETTLE_MUTANT(judge_no_usual_pause) ? 0 : std::max(learned(kind), unknown);
+    const double usual = std::max(learned(kind), unknown);
     const double limit = std::max(least, usual * (2 + (kMany / std::max(weight, 1.0))));
     found.usual = learned(kind);
     // The gateway does not wait for the limit once there is a sign of a stall.
@@ -157,7 +155,7 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
     }
     // The peers' requests may have come later, so a part of this pause is enough there.
     const bool shared = theirs && *theirs >= std::max(limit / 2, pause.seconds / 4);
-    found.common = !theirs || (shared && !FETTLE_MUTANT(judge_shared_silence_counts));
+    found.common = !theirs || shared;
     if (std::pair(found.level, !found.common) > std::pair(worst.level, !worst.common))
       worst = found;
   }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cmath>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 void SlownessTest::loaded(double requests, bool streams, const Peers<SlownessTest>& peers,
@@ -91,11 +89,10 @@ SlownessFinding SlownessTest::find(const Peers<SlownessTest>& peers, double resp
   // Long prompts are rare and go to any node, so each peer's spells count.
   double usual = std::max(longest_.at(now), seconds_in(kUnknownSpell) / (responses + 1));
   for (const SlownessTest* peer : peers) usual = std::max(usual, peer->longest_.at(now));
-  const double limit =
-      std::max(seconds_in(kLimitMin), FETTLE_MUTANT(judge_no_usual_spell) ? 0 : kFactor * usual);
+  const double limit = std::max(seconds_in(kLimitMin), kFactor * usual);
   if (spell_->seconds < limit) return found;
   spell_->limit = spell_->limit.value_or(limit);
-  const double prompt = FETTLE_MUTANT(judge_long_prompt_is_slowness) ? 0 : prompts_.at(now);
+  const double prompt = prompts_.at(now);
   const bool proven =
       spell_->seconds >= std::max(2 * limit, prompt) && newest_ - spell_->began >= kProofAfter;
   found.level = proven ? TestFinding::Proof : TestFinding::Suspect;

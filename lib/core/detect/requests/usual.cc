@@ -6,7 +6,6 @@
 #include <ranges>
 
 #include "base/bytes.h"
-#include "base/check.h"
 
 namespace fettle::core {
 namespace {
@@ -74,7 +73,7 @@ void UsualSpeed::learn(const Timing& timing, double load) {
   // An observer that was held up reads several tokens at once, so one such timing is no best.
   constexpr double kFirstTokenTimings = 3;
   const double first = timing.of.what == Work::CanaryTokens ? kFirstTokenTimings : needed_;
-  const bool follows = entry.count <= first || FETTLE_MUTANT(judge_past_follows_decline);
+  const bool follows = entry.count <= first;
   entry.best =
       follows ? mean : std::min(mean, entry.best * std::exp2(age / seconds_in(kMayDoubleIn)));
 }
@@ -97,8 +96,7 @@ const UsualSpeed::Entry* UsualSpeed::nearest(const Timing& timing, double load) 
 std::optional<double> UsualSpeed::expected(const Timing& timing, double load) const {
   const Entry* known = nearest(timing, load);
   if (known == nullptr) return std::nullopt;
-  const double more_load =
-      FETTLE_MUTANT(judge_load_is_slowness) ? 1 : (load + 1) / (known->load + 1);
+  const double more_load = (load + 1) / (known->load + 1);
   return known->best * timing.amount * std::max(1.0, more_load);
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/check.h"
 #include "core/detect/activity/usage_meter.h"
 #include "core/detect/engine_counters.h"
 #include "core/detect/requests/usual.h"
@@ -83,7 +82,6 @@ std::optional<double> NodeConditions::load(Span canary) const {
 
 Duration NodeConditions::alone_for(Span canary, bool may_queue) const {
   const Duration whole = canary.to - canary.from;
-  if (FETTLE_MUTANT(judge_every_canary_is_alone)) return whole;
   bool alone = false;
   bool accompanied = false;
   Time since = kNever;
@@ -114,7 +112,7 @@ HostCause NodeConditions::host_cause(Span canary) const {
     if (host.at < canary.from || host.at > canary.to + kHostLag) continue;
     if (host.other != HostCause::None) cause = std::max(cause, host.other);
     if (!host.contention) continue;
-    const bool contended = *host.contention >= limit && !FETTLE_MUTANT(judge_neighbour_is_unseen);
+    const bool contended = *host.contention >= limit;
     cause = std::max(cause, contended ? HostCause::CpuNeighbour : HostCause::None);
   }
   return cause;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
-
 namespace fettle::core {
 
 void SlowSpell::timed(const CanaryTiming& canary) {
@@ -94,8 +92,7 @@ void SlowSpell::interrupt() {
 }
 
 double SlowSpell::excused_load(double load) const {
-  const bool frozen = slow_ && !FETTLE_MUTANT(judge_pile_up_ends_slowness);
-  return frozen ? std::min(load, load_at_warning_) : load;
+  return slow_ ? std::min(load, load_at_warning_) : load;
 }
 
 bool SlowSpell::needs_canary(Time now) const {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/check.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/serving.h"
@@ -21,8 +20,7 @@ namespace {
 
 bool may_keep_trying(const State& state, const Incident& incident) {
   const ServiceSpec* service = find_service(state.spec, incident.service);
-  return state.level >= kGateKeepTrying && service != nullptr && service->keep_trying &&
-         !FETTLE_MUTANT(core_gives_up_after_two);
+  return state.level >= kGateKeepTrying && service != nullptr && service->keep_trying;
 }
 
 /// The incident for which the run is the built-in restart; else null.
@@ -44,7 +42,6 @@ Time loads_until(const State& state, const Incident& incident) {
 }
 
 std::optional<NoRestart> why_not_again(const State& state, const Incident& incident) {
-  if (FETTLE_MUTANT(core_restarts_for_ever)) return std::nullopt;
   const auto& playbooks = state.spec.playbooks;
   const bool all_cooperate =
       std::ranges::all_of(playbooks,
@@ -53,7 +50,7 @@ std::optional<NoRestart> why_not_again(const State& state, const Incident& incid
                           }) &&
       std::ranges::any_of(playbooks, &PlaybookSpec::cooperative);
   const bool by_playbook = incident.restarts > incident.own_restarts.all && !all_cooperate;
-  if (state.level < kGateNoDeadEnd || by_playbook || FETTLE_MUTANT(core_relapse_not_restarted)) {
+  if (state.level < kGateNoDeadEnd || by_playbook) {
     if (!has_tried_restart(state, incident)) return std::nullopt;
     return NoRestart::PlaybookRestarted;
   }
@@ -61,9 +58,7 @@ std::optional<NoRestart> why_not_again(const State& state, const Incident& incid
   if (restarts_in_vain(incident) == 0) return std::nullopt;
   if (restarts_in_vain(incident) >= kRestartsInVainMax && !may_keep_trying(state, incident))
     return NoRestart::DidNotHelp;
-  if (incident.own_restarts.harmful >= kHarmfulStartsMax &&
-      !FETTLE_MUTANT(core_harmful_starts_go_on))
-    return NoRestart::DidHarm;
+  if (incident.own_restarts.harmful >= kHarmfulStartsMax) return NoRestart::DidHarm;
   if (is_port_taken(state.nodes.at(incident.node))) return NoRestart::PortTaken;
   return std::nullopt;
 }
@@ -96,7 +91,7 @@ std::optional<Hold> back_off_hold(const State& state, const Incident& incident) 
   const std::size_t retries = is_released ? 0 : std::max(own.in_a_row, 1U) - 1;
   const std::size_t made =
       own.all - std::min<std::size_t>(idle_restarts_of(state, incident) + retries, own.all);
-  if (made == 0 || FETTLE_MUTANT(core_restart_without_back_off)) return std::nullopt;
+  if (made == 0) return std::nullopt;
   Duration wait = doubled(kRestartBackOff, made - 1,
                           longest_back_off(is_released || somebody_serves(state, node.service)));
   // While it loads, its port is closed, a runtime's proxy resets connections, or it returns 503.
@@ -120,7 +115,7 @@ std::optional<Hold> pause_hold(const State& state, const std::string& name) {
     const Duration length = hang_after_of(service);
     if (until <= state.now) until = until + length * (1 + (state.now - until) / length);
   }
-  if (until <= state.now || FETTLE_MUTANT(core_pause_is_a_hang)) return std::nullopt;
+  if (until <= state.now) return std::nullopt;
   return Hold{Rule::Busy, name + " may be compiling kernels or loading a model", until};
 }
 
@@ -232,8 +227,7 @@ void count_own_restart(const State& state, Incident& incident, bool begun) {
 
 Time fault_began(const State& state, const Incident& incident) {
   const Time began = incident.turned - std::chrono::milliseconds(incident.mttd_ms);
-  if (restarts_in_vain(incident) == 0 || FETTLE_MUTANT(core_second_restart_does_nothing))
-    return began;
+  if (restarts_in_vain(incident) == 0) return began;
   // After an exit, whatever is loading is a later start, such as a supervisor's.
   if (incident.own_restarts.exited && state.nodes.at(incident.node).cause_of.from == From::Each)
     return began;

@@ -4,7 +4,6 @@
 #include <ranges>
 #include <set>
 
-#include "base/check.h"
 #include "base/text.h"
 #include "core/health/liveness.h"
 #include "core/health/starts.h"
@@ -55,8 +54,7 @@ std::optional<Hold> gpu_turn_hold(const State& state, const std::string& name) {
   if (state.level < kGateGpuTurns || spec == nullptr) return std::nullopt;
   const NodeState& node = state.nodes.at(name);
   const std::set<std::string> gpus = known_gpus(node, *spec);
-  if (gpus.empty() || node.start.turn_until > state.now || FETTLE_MUTANT(core_gpu_starts_overlap))
-    return std::nullopt;
+  if (gpus.empty() || node.start.turn_until > state.now) return std::nullopt;
   const auto is_shared = [&](const std::string& gpu) {
     return std::ranges::any_of(gpus, [&](const std::string& own) {
       return includes_gpu(own, gpu) || includes_gpu(gpu, own);
@@ -109,8 +107,7 @@ void end_start_order(Applying& ap, const Run& run, const std::string& name) {
 }
 
 bool ordered_start_hangs(const NodeState& node) {
-  return node.start.hangs && node.start.hangs_at > node.start.ordered_at &&
-         !FETTLE_MUTANT(core_hung_start_awaited);
+  return node.start.hangs && node.start.hangs_at > node.start.ordered_at;
 }
 
 bool has_started_anyway(const State& state, const Run& run) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "base/check.h"
 #include "core/health/hangs.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
@@ -21,9 +20,7 @@ std::optional<Hold> idle_moment_hold(const State& state, const Run& run) {
   const StepProgress& step = run.steps[run.step];
   const ServiceSpec& service = *find_service(state.spec, state.nodes.at(step.node).service);
   const Time until = step.began + service.traffic.drain_timeout;
-  if (until <= state.now || step.attempt > 0 || holds_out(state, run) ||
-      FETTLE_MUTANT(core_only_node_drained_at_once))
-    return std::nullopt;
+  if (until <= state.now || step.attempt > 0 || holds_out(state, run)) return std::nullopt;
   for (const StepProgress& leaves : run.steps | std::views::drop(run.step)) {
     if (leaves.means.does != Does::TakeOut) break;
     if (!is_only_node(state, leaves.node) || cuts_answers(state, leaves.node)) continue;
@@ -121,7 +118,7 @@ std::optional<std::string> why_drain_failed(const State& state, const Run& run) 
   if (has_missed_schedule(state, run))
     return "it was skipped, because " + step.node + " could not be spared within `drain_timeout`";
   const bool needs_drain = run.origin == Origin::File ? step.means.lowers : step.means.destructive;
-  if (needs_drain && !FETTLE_MUTANT(core_restarted_in_traffic)) {
+  if (needs_drain) {
     for (const std::string& name : touched_by(state, run)) {
       if (state.nodes.at(name).admin != Admin::InService) continue;
       if (may_stay_in_traffic(state, run, name)) continue;
