@@ -7,7 +7,7 @@
 namespace fettle::cli::up::released_files_test {
 namespace {
 
-Paths released() { return {.folder = "tests/releases/0.6.0/host_files/up", .name = "chat"}; }
+Paths released() { return {.folder = "tests/releases/feeea63f/host_files/up", .name = "chat"}; }
 
 }  // namespace
 

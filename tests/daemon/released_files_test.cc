@@ -16,7 +16,7 @@ namespace fettle::daemon::released_files_test {
 namespace {
 
 constexpr const char* kFolder = "tests/releases/b09fa649/host_files";
-constexpr const char* kAddedIn060 = "tests/releases/0.6.0/host_files";
+constexpr const char* kAddedIn060 = "tests/releases/feeea63f/host_files";
 
 std::string bytes_of(const std::string& path) { return io::read_file(path, 1U << 20U).value(); }
 

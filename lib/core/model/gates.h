@@ -11,7 +11,7 @@
 namespace fettle::core {
 
 /// The highest engine level that this version supports (cluster/level.h).
-inline constexpr std::uint32_t kEngineLevel = 6;
+inline constexpr std::uint32_t kEngineLevel = 7;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
@@ -131,7 +131,7 @@ inline constexpr std::uint32_t kGateHealthEndsWait = 5;
 /// An agent can become a voter, or take over from its only voter.
 inline constexpr std::uint32_t kGateRoleChanges = 5;
 
-// Level 6: release 0.6.0.
+// Level 6: release 0.6.0, at commit feeea63f.
 /// The gateway can take its engine's place: `transparent` and `also_listen`.
 inline constexpr std::uint32_t kGateTransparent = 6;
 /// `keep_alive`. Alerts have the usual time of a start, and name a request that was banned. The
@@ -152,5 +152,7 @@ inline constexpr std::uint32_t kGateRunners = 6;
 inline constexpr std::uint32_t kGateScriptsInStarts = 6;
 /// `judge_by_work`, and a probe's `queue`. An `http` probe that posts is a canary.
 inline constexpr std::uint32_t kGateAnyServer = 6;
+
+// Level 7: it has no release yet.
 
 }  // namespace fettle::core
