@@ -194,7 +194,7 @@ TEST(Firings, OneAgentCannotFireTheScheduleOfAnotherHostsNode) {
   StopStory story = story_with({triggered("p", Trigger::Schedule, {program()})});
   story.meets({.name = "agent",
                .incarnation = "i-agent",
-               .level = kEngineLevel,
+               .level = EngineStory::level,
                .role = MemberRole::Agent});
   story.loses("m3");
   story.all_say("a", Verdict::Healthy);
