@@ -2,15 +2,16 @@
 // and with its rivals? Is a healthy engine left alone? tests/bench/README.md has the method.
 'use strict';
 
+const { randomInt } = require('node:crypto');
 const fs = require('node:fs');
 const { isDeepStrictEqual } = require('node:util');
 const { CASES, GROUPS } = require('./downtime/cases.js');
+const { draw } = require('./downtime/draws.js');
 const { ENGINES } = require('./downtime/engines.js');
 const { GUARDS } = require('./downtime/guards.js');
 const { runCell, share } = require('./downtime/host.js');
 const { HOSTS, hostForRivals } = require('./downtime/host_kinds.js');
 const { reportOf } = require('./downtime/report.js');
-const { round } = require('./lib/figures.js');
 const { readOptions } = require('./lib/options.js');
 const { playScene } = require('./lib/scenes.js');
 
@@ -18,24 +19,29 @@ const { playScene } = require('./lib/scenes.js');
  * @typedef {import('./downtime/cases.js').Cell} Cell
  * @typedef {import('./downtime/report.js').Run} Run
  * @typedef {{cases: string[], engines: string[], guards: string[], hosts: string[], starts?: number[], runs: number, jobs: number, limit: number,
- *   append?: string, resume?: boolean, report?: string, keep?: string, json: boolean}} Options
+ *   seed?: number, append?: string, resume?: boolean, report?: string, keep?: string, json: boolean}} Options
  */
 
 const START_MAX = 240; // Ollama gives up a load after 5 minutes
+const SEED_MAX = 999_999;
 const USAGE = `usage: ./dev bench downtime [OPTIONS]
   --only CASE,…        faults: ${GROUPS.faults.join(', ')}
                        healthy: ${GROUPS.healthy.join(', ')}
                        or a group: ${Object.keys(GROUPS).join(', ')}
   --engines ENGINE,…   ${Object.keys(ENGINES).join(', ')}
-  --guards GUARD,…     gateway (Fettle with it), fettle (without), up (fettle up -- ENGINE),
-                       up_direct (the same, with users past the gateway), unit, script, monit
+  --guards GUARD,…     Fettle at a unit: gateway, fettle (without the gateway)
+                       at a command: up (fettle up -- ENGINE), up_direct (users go past the gateway)
+                       at Compose: compose (from the package), compose_image (in Compose too)
+                       on four hosts: member (users enter at another host)
+                       rivals: unit, script, monit
   --hosts HOST,…       ${Object.keys(HOSTS).join(', ')}, or all (quiet; with --report, all)
-  --runs N             runs of each fault, at N phases of the guard's interval (3); a healthy case runs once
+  --runs N             runs of each fault (3); a healthy case runs once
+  --seed S             draws each fault's moment, a hang's place and the length of responses (a new one)
   --start S,…          the seconds in which the engine loads its model after a fault (0)
   --limit S            a fault is not cured if it lasts so long, plus two starts (360)
-  --jobs N             hosts at a time (30)
+  --jobs N             runs at a time (30)
   --append FILE        add each run to this file, as a line of JSON
-  --resume             with --append: skip the runs that the file has, and report them too
+  --resume             with --append: skip the runs that the file has, with its seed, and report them too
   --report FILE        run nothing, and report the runs of this file that the filters select
   --keep FOLDER        keep each run's journal, events, alerts and lost requests there;
                        with FETTLE_NTFY=PROGRAM, the alerts as a real ntfy shows them
@@ -61,14 +67,15 @@ function commandLine() {
     usage: USAGE,
     cases: { ...CASES, ...GROUPS },
     own: {
-      engines: text, guards: text, hosts: text, start: text, append: text, report: text, keep: text, resume: { type: 'boolean' },
+      engines: text, guards: text, hosts: text, start: text, seed: text, append: text, report: text, keep: text, resume: { type: 'boolean' },
       runs: { ...text, default: '3' }, jobs: { ...text, default: '30' }, limit: { ...text, default: '360' },
     },
-    take: ({ engines, guards, start, append, resume, report, keep, hosts = report ? 'all' : 'quiet' }, whole) => ({
+    take: ({ engines, guards, start, seed, append, resume, report, keep, hosts = report ? 'all' : 'quiet' }, whole) => ({
       engines: namesOf('engines', ENGINES, engines),
       guards: namesOf('guards', GUARDS, guards),
       hosts: namesOf('hosts', HOSTS, hosts === 'all' ? undefined : hosts),
       starts: start?.split(',').map(startOf),
+      seed: seed === undefined ? undefined : whole('seed', 0, SEED_MAX),
       jobs: whole('jobs', 1, 200),
       limit: whole('limit', 10, 3600),
       append, resume, report, keep,
@@ -81,18 +88,20 @@ function commandLine() {
 const hostsOf = (guard, hosts) => (GUARDS[guard].isFettle ? hosts : [...new Set(hosts.map(hostForRivals))]);
 
 /** @type {(cell: Cell) => boolean} */
-function canRun({ case: name, engine, host }) {
-  if (ENGINES[engine].isEmulated && (CASES[name].real || host !== 'quiet')) return false;
+function canRun({ case: name, engine, guard, host }) {
+  const isPlain = !GUARDS[guard].inCompose && !GUARDS[guard].inCluster;
+  if (host !== 'quiet' && !isPlain) return false;
+  if (ENGINES[engine].isEmulated && (CASES[name].real || host !== 'quiet' || !isPlain)) return false;
   return !(CASES[name].disturbs && HOSTS[host].busy);
 }
 
-/** The longest come first. @type {(options: Options) => Cell[]} */
-function cellsOf({ cases, engines, guards, hosts, starts = [0], runs, limit }) {
+/** The longest come first. @type {(options: Options, seed: number) => Cell[]} */
+function cellsOf({ cases, engines, guards, hosts, starts = [0], runs, limit }, seed) {
   const cells = cases.flatMap((name) => engines.flatMap((engine) => guards.flatMap((guard) => {
     const isFault = GROUPS.faults.includes(name);
-    const phases = isFault && GUARDS[guard].interval > 0 ? runs : 1;
-    return (isFault ? starts : [0]).flatMap((start) => Array.from({ length: phases },
-      (_, i) => ({ case: name, engine, guard, start, phase: round((i + 0.5) / phases, 2), limit: limit + 2 * start })));
+    const length = isFault && GUARDS[guard].interval > 0 ? runs : 1;
+    return (isFault ? starts : [0]).map((start) => ({ case: name, engine, guard, start, limit: limit + 2 * start, seed }))
+      .flatMap((cell) => Array.from({ length }, (_, i) => ({ ...cell, ...draw(cell, i, length) })));
   }))).flatMap((cell) => hostsOf(cell.guard, hosts).map((host) => ({ ...cell, host }))).filter(canRun);
   const length = (/** @type {Cell} */ cell) => CASES[cell.case].seconds + 2 * cell.start;
   return cells.sort((a, b) => length(b) - length(a));
@@ -154,10 +163,13 @@ async function runsOf(options) {
   const { report, resume, append = '' } = options;
   if (report) return readRuns(report, options);
   if (resume && !append) throw new Error('--resume needs --append FILE');
-  if (cellsOf(options).length === 0) throw new Error('none of these cases runs at such an engine and host; see tests/bench/README.md');
   const made = resume && fs.existsSync(append) ? readRuns(append, options) : [];
+  const seed = options.seed ?? made.at(-1)?.seed ?? randomInt(SEED_MAX);
+  const cells = cellsOf(options, seed);
+  if (cells.length === 0) throw new Error('none of these cases runs at such an engine, guard and host; see tests/bench/README.md');
+  console.error(`--seed ${seed}`);
   const isMade = (/** @type {Cell} */ cell) => made.some((run) => isDeepStrictEqual({ ...run, ...cell }, run));
-  return [...made, ...await measure(cellsOf(options).filter((cell) => !isMade(cell)), options)];
+  return [...made, ...await measure(cells.filter((cell) => !isMade(cell)), options)];
 }
 
 async function main() {

@@ -3,6 +3,7 @@
 // device.js describes the files that control it.
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,6 +30,7 @@ constexpr const char* kDeviceSettings = "/run/device/settings";
 constexpr const char* kDeviceFault = "/run/device/fault";
 constexpr const char* kDeviceLoads = "/run/device/loads";
 constexpr const char* kDevicePid = "/run/device/pid";
+constexpr const char* kPidOnHost = "/host/proc/self/stat";
 constexpr const char* kDeviceGreedy = "/run/device/greedy";
 constexpr const char* kDeviceLoadSpins = "/run/device/load_spins";
 constexpr const char* kDeviceCompilation = "/run/device/compilation";
@@ -44,12 +46,14 @@ struct DeviceState {
   double cpu_share = 0;
   double slowdown = 1;
   bool garbage = false;
+  int wakeups = 0;
 };
 
 DeviceState read_device() {
   DeviceState state;
   std::ifstream(kDeviceSettings) >> state.step >> state.prefill >> state.load >> state.cpu_share;
-  std::ifstream(kDeviceFault) >> state.slowdown >> state.cpu_share >> state.garbage;
+  std::ifstream(kDeviceFault) >> state.slowdown >> state.cpu_share >> state.garbage >>
+      state.wakeups;
   return state;
 }
 
@@ -166,7 +170,9 @@ void load_onto_device() {
   const std::string model = model_of_process();
   if (model.empty()) return;
   for (const char* node : {"/dev/nvidiactl", "/dev/nvidia0"}) open(node, O_RDONLY | O_CLOEXEC);
-  std::ofstream(kDevicePid) << getpid();
+  pid_t pid = 0;
+  std::ifstream(kPidOnHost) >> pid;
+  std::ofstream(kDevicePid) << pid;
   std::remove(kDeviceFault);
   std::ofstream(kDeviceLoads, std::ios::app) << '.';
   const DeviceState state = read_device();
@@ -185,7 +191,48 @@ void spoil_logits(const Ggml& ggml, void* logits) {
   }
 }
 
+/// A hang that strikes outside a step, when the thread that computes wakes another thread. It may
+/// hold a lock then. If it wakes none, the hang strikes within a later step.
+class LaterHang {
+ public:
+  /// True while the steps go on.
+  bool spares_step(const DeviceState& state) {
+    constexpr int kStepsMax = 8;
+    if (state.wakeups == 0) return false;
+    if (steps_ == 0) wakeups_left_ = state.wakeups;
+    return ++steps_ <= kStepsMax;
+  }
+
+  void woke_thread() {
+    if (wakeups_left_ == 0 || --wakeups_left_ > 0) return;
+    pass_time(DeviceClock::now(), std::chrono::days(1), read_device().cpu_share, Gpu::Works);
+  }
+
+  static LaterHang& of_this_thread() {
+    thread_local LaterHang hang;
+    return hang;
+  }
+
+ private:
+  int steps_ = 0;
+  int wakeups_left_ = 0;
+};
+
 }  // namespace
+
+// These two replace the functions of std::condition_variable.
+void notify_one(pthread_cond_t* condition) __asm__("_ZNSt18condition_variable10notify_oneEv");
+void notify_all(pthread_cond_t* condition) __asm__("_ZNSt18condition_variable10notify_allEv");
+
+void notify_one(pthread_cond_t* condition) {
+  pthread_cond_signal(condition);
+  LaterHang::of_this_thread().woke_thread();
+}
+
+void notify_all(pthread_cond_t* condition) {
+  pthread_cond_broadcast(condition);
+  LaterHang::of_this_thread().woke_thread();
+}
 
 extern "C" void* ggml_backend_cpu_init() {
   static std::once_flag loaded;
@@ -210,7 +257,8 @@ extern "C" int ggml_graph_compute(void* graph, void* plan) {
   if (has_logits && state.garbage) spoil_logits(ggml, last);
   if (name(first).contains("embd")) {
     const auto tokens = static_cast<double>(ggml.call<std::int64_t>("ggml_nrows", first));
-    const double seconds = std::max(state.step, tokens / state.prefill) * state.slowdown;
+    const double slowdown = LaterHang::of_this_thread().spares_step(state) ? 1 : state.slowdown;
+    const double seconds = std::max(state.step, tokens / state.prefill) * slowdown;
     if (tokens >= kLargeBatchTokens) compile_kernels(state.cpu_share);
     pass_time(began, DeviceSeconds(seconds), state.cpu_share, Gpu::Works);
   }

@@ -4,6 +4,10 @@
 const fs = require('node:fs');
 
 const FOLDER = '/run/device';
+/** The host's /proc, in which a container's process finds its pid on the host. */
+const HOST_PROC = '/host/proc';
+/** The start script writes the first two, and looks for the others. */
+const [STARTS, MAIN_PID, NO_START, START_HANGS] = ['starts', 'main_pid', 'no_start', 'start_hangs'].map((name) => `${FOLDER}/${name}`);
 /** On a host with a GPU, the process that computes holds these open. */
 const NODES = ['/dev/nvidiactl', '/dev/nvidia0'];
 const LOAD_WINDOW_MS = 1000;
@@ -31,8 +35,12 @@ const read = (name) => (fs.existsSync(`${FOLDER}/${name}`) ? fs.readFileSync(`${
 /** `load`: the seconds that a new process takes to load the model. @type {(machine: import('./cases.js').Machine, load: number) => void} */
 const configure = ({ step, prefill }, load) => write('settings', [step, prefill, load, CPU_SHARE]);
 
-/** The fault lasts until another process loads the model. @type {(fault: keyof typeof FAULTS) => void} */
-const fail = (fault) => write('fault', FAULTS[fault]);
+/**
+ * The fault lasts until another process loads the model.
+ * @param {keyof typeof FAULTS} fault
+ * @param {number} [wakeup] a hang strikes when the thread that computes has woken another so often; 0: within a step
+ */
+const fail = (fault, wakeup = 0) => write('fault', [...FAULTS[fault], wakeup]);
 
 const recover = () => fs.rmSync(`${FOLDER}/fault`, { force: true });
 
@@ -77,5 +85,6 @@ function state() {
 }
 
 module.exports = {
-  FOLDER, NODES, beginLoad, configure, fail, isCompiled, loads, pid, recover, requireCompilation, setGreedy, spinAtNextLoad, state, works,
+  FOLDER, HOST_PROC, MAIN_PID, NODES, NO_START, STARTS, START_HANGS,
+  beginLoad, configure, fail, isCompiled, loads, pid, recover, requireCompilation, setGreedy, spinAtNextLoad, state, works,
 };

@@ -1,5 +1,6 @@
-// Runs one cell inside its host. It prints a line when the set-up is over, and then the figures as JSON.
-// Usage: node driver.js CELL_AS_JSON ENGINE_PROGRAM
+// Runs one cell inside the engine's host. It prints `serves` before it starts the guard, and goes on when its input ends.
+// It prints `set up` when the costly part is over, and at last the figures as JSON.
+// Usage: node driver.js CELL_AS_JSON ENGINE_PROGRAM USERS_IP
 'use strict';
 
 const fs = require('node:fs');
@@ -12,7 +13,9 @@ const { runToEnd } = require('../../support/js/processes.js');
 const { median, round } = require('../lib/figures.js');
 const { CASES, NO_START_SECONDS } = require('./cases.js');
 const device = require('./device.js');
+const { TOKENS_MIN, machineOf } = require('./draws.js');
 const { ENGINES, ENGINE_PORT } = require('./engines.js');
+const { formOf } = require('./forms.js');
 const { GUARDS, NTFY, RECEIVER_PORT } = require('./guards.js');
 const { HOSTS } = require('./host_kinds.js');
 const { attachGpu, cores, crowdCores, enginePids, isAlive, mainPid } = require('./surroundings.js');
@@ -24,13 +27,18 @@ const SET_UP = 120;
 const WARM = 60;
 const WARM_FOR_BASELINE = 150;
 const STAYS_UP = 15;
+const CUT_RESPONSE = 1.2;
+
+const AT_ENGINE = `127.0.0.1:${ENGINE_PORT}`;
 
 /** @type {import('./cases.js').Cell} */
 const cell = JSON.parse(process.argv[2]);
-const { machine, seconds, rule, baseline, capture } = CASES[cell.case];
+const { seconds, rule, baseline, capture, runsBefore } = CASES[cell.case];
+const machine = machineOf(cell);
 const { gpu, busy } = HOSTS[cell.host];
 const [engine, guard] = [ENGINES[cell.engine], GUARDS[cell.guard]];
-const users = new Users(engine, guard.port ?? ENGINE_PORT);
+const form = formOf(guard);
+const users = new Users(engine, `${process.argv[4]}:${guard.port ?? ENGINE_PORT}`);
 /** @type {{at: number, status: string, text: string}[]} */
 const alerts = [];
 
@@ -40,11 +48,11 @@ async function receiveAlerts() {
       const { status, severity, text } = JSON.parse(await textOf(request));
       alerts.push({ at: now(), status: severity === 'info' ? severity : status, text });
       response.end();
-    }).listen(RECEIVER_PORT, '127.0.0.1');
+    }).listen(RECEIVER_PORT);
     return;
   }
   const at = `127.0.0.1:${RECEIVER_PORT}`;
-  await sh(`systemd-run ${NTFY} serve --listen-http ${at} && curl -s --retry 8 --retry-connrefused ${at}/v1/health`);
+  await sh(`systemd-run ${NTFY} serve --listen-http :${RECEIVER_PORT} && curl -s --retry 8 --retry-connrefused ${at}/v1/health`);
   http.get(`http://${at}/hook/json`, (input) => readline.createInterface({ input }).on('line', (line) => {
     const { event, priority, title, message } = JSON.parse(line);
     if (event === 'message') alerts.push({ at: now(), status: priority < 3 ? 'info' : 'firing', text: `${title}: ${message}` });
@@ -56,11 +64,11 @@ const sleep = (duration) => sleepMs(1000 * duration);
 /** @type {(command: string) => Promise<string>} */
 const sh = (command) => runToEnd('sh', ['-c', command], 1000 * SET_UP);
 /** @returns {number} how often the engine has been started */
-const starts = () => fs.statSync('/run/engine.starts').size;
+const starts = () => fs.statSync(device.STARTS).size;
 /** @type {(signal: string) => void} */
 const kill = (signal) => void process.kill(mainPid(), signal);
-/** @type {(port?: number) => Promise<boolean>} */
-const serves = async (port) => (await users.ask({ counts: false, port })).result === 'right';
+/** @type {(address?: string) => Promise<boolean>} */
+const serves = async (address) => (await users.ask({ counts: false, address })).result === 'right';
 const allEnded = () => users.requests.every((one) => one.result !== 'open');
 
 /** False if `holds` is not true in time. @type {(within: number, holds: () => unknown) => Promise<boolean>} */
@@ -73,7 +81,7 @@ async function becomes(within, holds) {
 async function restartEngine(load, byFettle = guard.isParent) {
   device.configure(machine, load);
   const before = device.pid();
-  await sh(byFettle ? 'fettle restart inference --force --no-wait' : 'systemctl restart engine');
+  await sh(byFettle ? 'fettle restart inference --force --no-wait' : form.restart);
   if (!await becomes(SET_UP, () => !isAlive(before))) throw new Error("the operator's restart did not end the engine");
   return awaitEngine(load);
 }
@@ -81,24 +89,30 @@ async function restartEngine(load, byFettle = guard.isParent) {
 /** @type {(load: number) => Promise<number>} the seconds until a response */
 async function awaitEngine(load) {
   const began = now();
-  if (await becomes(load + SET_UP, () => serves(ENGINE_PORT))) return now() - began;
+  if (await becomes(load + SET_UP, () => serves(AT_ENGINE))) return now() - began;
   throw new Error(`the engine does not serve: ${users.requests.at(-1)?.why}`);
 }
 
 /** @returns {Promise<number>} the seconds of a start without a guard */
 async function setUp() {
   if (gpu) await attachGpu(gpu);
+  device.configure(machine, 0);
+  await sh(form.start);
   const prepare = engine.prepare?.(process.argv[3]);
-  if (prepare) {
-    await sh('systemctl start engine');
-    await becomes(SET_UP, () => sh(prepare).then(() => true, () => false));
-  }
+  if (prepare) await becomes(SET_UP, () => sh(prepare).then(() => true, () => false));
   const start = cell.start + await restartEngine(0, false);
-  const { sent, ended = 0 } = await users.ask({ counts: false, port: ENGINE_PORT });
-  if (device.loads() === 0 || ended - sent < 10 * machine.step) throw new Error('this build of the engine does not use the emulated device');
+  const { sent, ended = 0 } = await users.ask({ counts: false, address: AT_ENGINE });
+  if (device.loads() === 0 || ended - sent < (TOKENS_MIN - 2) * machine.step) throw new Error('this build of the engine does not use the emulated device');
+  if (runsBefore) {
+    console.log('set up');
+    await restartEngine(cell.start, false);
+    await sleep(runsBefore);
+  }
   await receiveAlerts();
+  console.log('serves');
+  await textOf(process.stdin);
   fs.writeFileSync('/run/setup.log', await sh(guard.command));
-  if (guard.isParent) await awaitEngine(0);
+  if (guard.isParent) await awaitEngine(cell.start);
   device.configure(machine, cell.start);
   return start;
 }
@@ -110,12 +124,12 @@ async function awaitProof() {
 }
 
 async function warmUp() {
-  if (guard.isParent && !await becomes(SET_UP, serves)) throw new Error(`fettle up does not serve: ${users.requests.at(-1)?.why}`);
+  if (guard.port && !await becomes(SET_UP, serves)) throw new Error(`the gateway does not serve: ${users.requests.at(-1)?.why}`);
   // Fettle judges a start by the good ones that it has seen. As the engine's parent, it has seen a quick one.
   const needsStart = cell.start > 0 ? ['start_hangs', 'start_spins'].includes(cell.case) : cell.case === 'start_spins' && !guard.isParent;
   if (guard.isFettle && needsStart) await sleep(STAYS_UP).then(() => restartEngine(cell.start));
   const before = starts();
-  users.begin(machine.every);
+  users.begin(machine.every, machine.tokens);
   const learning = baseline ? WARM_FOR_BASELINE : WARM;
   if (guard.isFettle) await sleep(learning);
   if (rule && guard.port) await awaitProof();
@@ -123,22 +137,25 @@ async function warmUp() {
   if (starts() > before) throw new Error('the healthy engine was restarted before the case began');
 }
 
+function spinAtNextStart() {
+  device.spinAtNextLoad();
+  kill('SIGKILL');
+}
+
 /** The faults that begin with a signal. host.js has the start script that reads these files. @type {Record<string, () => void>} */
 const CRASHES = {
   kill: () => kill('SIGKILL'),
   term: () => kill('SIGTERM'),
   stop: () => void process.kill(device.pid(), 'SIGSTOP'),
-  start_spins() {
-    device.spinAtNextLoad();
-    kill('SIGKILL');
-  },
+  start_spins: spinAtNextStart,
+  first_start_spins: spinAtNextStart,
   no_start() {
-    fs.writeFileSync('/run/no_start', '');
-    sleep(NO_START_SECONDS).then(() => fs.rmSync('/run/no_start'));
+    fs.writeFileSync(device.NO_START, '');
+    sleep(NO_START_SECONDS).then(() => fs.rmSync(device.NO_START));
     kill('SIGKILL');
   },
   start_hangs() {
-    fs.writeFileSync('/run/start_hangs', '');
+    fs.writeFileSync(device.START_HANGS, '');
     kill('SIGKILL');
   },
 };
@@ -146,16 +163,9 @@ const CRASHES = {
 /** Returns in the middle of a stream. @returns {Promise<void>} */
 const beginResponse = () => new Promise((resolve, reject) => {
   let parts = 0;
-  users.ask({ stream: true, tokens: 60, onText: () => (parts += 1) === 3 && resolve() })
+  users.ask({ stream: true, tokens: Math.round(CUT_RESPONSE / machine.step), onText: () => (parts += 1) === 3 && resolve() })
     .then(({ why }) => reject(new Error(`the response before the fault has ended: ${why}`)));
 });
-
-/** @returns {Promise<number>} the seconds that the unit's last stop took */
-async function lastStop() {
-  if (guard.isParent) return 0;
-  const [began, ended] = await Promise.all(['ActiveExit', 'InactiveEnter'].map((name) => sh(`systemctl show -P ${name}TimestampMonotonic engine`)));
-  return Math.max(0, (Number(ended) - Number(began)) / 1e6);
-}
 
 /** @returns {Promise<{waited_s?: number}>} once the CPUs are free */
 const busySpell = async () => (busy ? { waited_s: round(await crowdCores(busy).catch(abort)) } : {});
@@ -164,7 +174,7 @@ const busySpell = async () => (busy ? { waited_s: round(await crowdCores(busy).c
 async function faultyProcessEnds() {
   const pidOf = cell.case === 'start_hangs' ? mainPid : device.pid;
   const first = pidOf();
-  if (['start_hangs', 'start_spins'].includes(cell.case)) await becomes(Infinity, () => ![0, first].includes(pidOf()));
+  if (/start_(hangs|spins)/.test(cell.case)) await becomes(Infinity, () => ![0, first].includes(pidOf()));
   const faulty = pidOf();
   await becomes(Infinity, () => !isAlive(faulty));
 }
@@ -176,7 +186,7 @@ async function runFault() {
   let ended = null;
   faultyProcessEnds().then(() => (ended = round(now() - began)), abort);
   if (CRASHES[cell.case]) CRASHES[cell.case]();
-  else device.fail(/** @type {'hang'} */ (cell.case));
+  else device.fail(/** @type {'hang'} */ (cell.case), cell.wakeup);
   const spell = busySpell();
   /** When the newest process first served a user, unless it is the faulty one; else Infinity. */
   const servedAt = () => {
@@ -191,7 +201,7 @@ async function runFault() {
   const down = cured ? servedAt() - began : cell.limit;
   users.end();
   await becomes(cured ? PATIENCE_SECONDS : STAYS_UP, allEnded);
-  return { ...figures, cured, down_s: round(down), stop_s: round(await lastStop()), restarts: starts() - before };
+  return { ...figures, cured, down_s: round(down), stop_s: guard.isParent ? 0 : round(await form.lastStop()), restarts: starts() - before };
 }
 
 /** Each returns when its work is over. @type {Record<string, () => Promise<unknown>>} */
@@ -242,6 +252,7 @@ async function main() {
   const start = await setUp();
   console.log('set up');
   await warmUp();
+  const usual = users.requests.filter((one) => one.counts && one.result === 'right').map((one) => Number(one.ended) - one.sent);
   const loadAverages = [os.loadavg()[0]];
   setInterval(() => loadAverages.push(os.loadavg()[0]), 10_000);
   const { began, ...figures } = await (rule ? runFault() : runHealthy());
@@ -252,6 +263,7 @@ async function main() {
   console.log(JSON.stringify({
     ...figures,
     start_s: round(start),
+    response_s: usual.length > 0 ? round(median(usual), 3) : null,
     requests: counted.length,
     lost: lost.length,
     nonsense: lost.filter((one) => one.result === 'nonsense').length,

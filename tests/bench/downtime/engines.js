@@ -10,7 +10,8 @@ const ENGINE_PORT = 8001;
 const ENGINE_NICE = -15;
 const GGUF = `${SHARED}/tiny.gguf`;
 const PRELOAD = `LD_PRELOAD=${SHARED}/device.so OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1`;
-const OLLAMA = `HOME=/srv OLLAMA_HOST=127.0.0.1:${ENGINE_PORT} OLLAMA_NO_CLOUD=1`;
+/** @type {(ip: string) => string} */
+const ollamaAt = (ip) => `HOME=/srv OLLAMA_HOST=${ip}:${ENGINE_PORT} OLLAMA_NO_CLOUD=1`;
 /** It accepts tools, and leaves a last message of the assistant open. */
 const OLLAMA_TEMPLATE = `{{ if .Tools }}tools {{ end }}{{ range .Messages }}{{ if eq .Role "user" }}user: {{ .Content }}
 assistant:{{ else }}{{ .Content }}{{ range .ToolCalls }}<call>{{ .Function.Name }}{{ end }}{{ end }}{{ end }}`;
@@ -18,9 +19,9 @@ assistant:{{ else }}{{ .Content }}{{ range .ToolCalls }}<call>{{ .Function.Name 
 /**
  * @typedef {object} Engine
  * @property {string} model
- * @property {boolean} [isEmulated] it runs only on the quiet host, and in the cases that need no real engine
+ * @property {boolean} [isEmulated] it runs only on one quiet host, outside Compose, and in the cases that need no real engine
  * @property {number} slots the requests that it runs at once
- * @property {(program: string, machine: import('./cases.js').Machine) => string} command for env(1)
+ * @property {(program: string, ip: string, machine: import('./cases.js').Machine) => string} command for env(1); it listens at `ip`
  * @property {(program: string) => string} [prepare] a shell command that must succeed once after the first start
  * @property {(id: number, tokens: number) => string} prompt of about that length
  * @property {(prompt: string, tokens: number) => string} response
@@ -38,13 +39,13 @@ const ENGINES = {
   llamacpp: {
     ...TINY,
     slots: 4,
-    command: (program) => `HOME=/srv ${PRELOAD} ${program} --model ${GGUF} --alias tiny --port ${ENGINE_PORT} --threads 1 --offline`,
+    command: (program, ip) => `HOME=/srv ${PRELOAD} ${program} --model ${GGUF} --alias tiny --host ${ip} --port ${ENGINE_PORT} --threads 1 --offline`,
   },
   ollama: {
     ...TINY,
     slots: 1,
-    command: (program, { context }) => `${OLLAMA} ${PRELOAD}${context ? ` OLLAMA_CONTEXT_LENGTH=${context}` : ''} ${program} serve`,
-    prepare: (program) => `${OLLAMA} ${program} create tiny -f ${SHARED}/Modelfile`,
+    command: (program, ip, { context }) => `${ollamaAt(ip)} ${PRELOAD}${context ? ` OLLAMA_CONTEXT_LENGTH=${context}` : ''} ${program} serve`,
+    prepare: (program) => `${ollamaAt('127.0.0.1')} ${program} create tiny -f ${SHARED}/Modelfile`,
   },
   vllm: {
     isEmulated: true,

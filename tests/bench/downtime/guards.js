@@ -1,6 +1,7 @@
 // What guards the engine: Fettle and its rivals. tests/bench/README.md gives the reasons for their settings.
 'use strict';
 
+const { MAIN_PID } = require('./device.js');
 const { ENGINE_PORT, SHARED } = require('./engines.js');
 
 const GATEWAY_PORT = 8080;
@@ -8,10 +9,20 @@ const RECEIVER_PORT = 9099;
 const RESTART = 'systemctl reset-failed engine; systemctl restart engine';
 /** It is there if the alerts are to pass a real ntfy. */
 const NTFY = `${SHARED}/ntfy`;
-const RECEIVER = `--receiver http://127.0.0.1:${RECEIVER_PORT}/hook$([ ! -x ${NTFY} ] || echo ' --receiver-kind ntfy')`;
-const SETUP = `systemd-sysusers && fettle setup --yes ${RECEIVER}`;
+/** Fettle's container image, if a guard needs it. */
+const IMAGE_FILE = `${SHARED}/image.tar`;
+/** @type {(ip: string) => string} */
+const receiverAt = (ip) => `--receiver http://${ip}:${RECEIVER_PORT}/hook`;
+const RECEIVER_KIND = `$([ ! -x ${NTFY} ] || echo --receiver-kind ntfy)`;
+const RECEIVER = `${receiverAt('127.0.0.1')} ${RECEIVER_KIND}`;
+const SETUP = `fettle setup --yes ${RECEIVER}`;
+const LISTEN = `--listen 127.0.0.1:${GATEWAY_PORT}`;
+const SETUP_IN_COMPOSE = `cd /srv && docker run --rm --network host --pid host -v /run/docker.sock:/run/docker.sock -v /srv:/out -w /out \
+"$(docker load -i ${IMAGE_FILE} | sed 's/.*image: //')" fettle setup --compose fettle --yes ${RECEIVER} &&
+cd fettle && docker compose up -d && until fettle spec | grep llm/engine; do sleep 1; done`;
+const FETTLE_IN_COMPOSE = '#!/bin/sh\nexec docker exec fettle-fettled-1 fettle "$@"\n';
 const UP = `systemctl disable --now engine &&
-systemd-run --unit guard -p KillMode=mixed -p EnvironmentFile=-/run/nvml.env fettle up ${RECEIVER} --listen 127.0.0.1:${GATEWAY_PORT} -- /srv/start`;
+systemd-run --unit guard -p KillMode=mixed -p EnvironmentFile=-/run/nvml.env fettle up ${RECEIVER} ${LISTEN} -- /srv/start`;
 const HAS_UNIT = 'fettle spec | grep engine.service';
 
 /**
@@ -24,6 +35,9 @@ const HAS_UNIT = 'fettle spec | grep engine.service';
  * @property {number} [port] for users, instead of the engine's
  * @property {boolean} [isFettle]
  * @property {boolean} [isParent] it starts the engine itself, instead of the unit
+ * @property {boolean} [inCompose] Compose runs the engine, instead of the unit
+ * @property {boolean} [isImage] Fettle runs from its image, and is not installed
+ * @property {boolean} [inCluster] the engine's host is a member of CLUSTER
  */
 
 /** @type {(engine: Engine, seconds: number) => string} */
@@ -45,23 +59,48 @@ done
  */
 const monitCheck = (engine) => `#!/bin/sh
 ${askForTokens(engine, 29)} | grep -qF '${JSON.stringify(engine.response('hi', 4)).slice(1, -1)}' && exec touch /run/served
-[ /run/engine.pid -nt /run/served ] && [ $(($(date +%s) - $(stat -c %Y /run/engine.pid))) -lt 120 ]
+[ ${MAIN_PID} -nt /run/served ] && [ $(($(date +%s) - $(stat -c %Y ${MAIN_PID}))) -lt 120 ]
 `;
 
 const MONITRC = `set daemon 10
-check process engine with pidfile /run/engine.pid
+check process engine with pidfile ${MAIN_PID}
   start program = "/bin/sh -c '${RESTART}'" with timeout 10 seconds
   stop program = "/bin/systemctl stop engine"
 check program tokens with path /srv/check timeout 40 seconds
   if status != 0 for 3 cycles then exec "/bin/sh -c '${RESTART}'" repeat every 6 cycles
 `;
 
+/**
+ * The engine's host comes first, and users enter at the second. Three members observe a node, by a hash of the names.
+ * With these names the engine's host is not among them.
+ */
+const CLUSTER = ['gpu2', 'gpu1', 'gpu3', 'gpu4'];
+
+/** As the manual does: three voters, and the engine's host as an agent. @param {import('../../support/js/systemd_host.js').SystemdHost[]} hosts */
+async function formCluster([engine, entry, ...voters]) {
+  const receiver = receiverAt(engine.address);
+  await entry.run('sh', '-c', `fettle setup --yes ${receiver} ${RECEIVER_KIND} --cluster llm --address ${entry.address} \
+--listen :${GATEWAY_PORT} http://${engine.address}:${ENGINE_PORT}`);
+  for (const host of [...voters, engine]) {
+    const name = (await host.run('hostname')).trim();
+    const invitation = await entry.run('fettle', 'member', 'invite', name, '--role', host === engine ? 'agent' : 'voter');
+    await host.run('sh', '-c', `${/^fettle join .*/m.exec(invitation)?.[0]} --yes ${receiver}`);
+  }
+  await entry.run('sh', '-c', HAS_UNIT);
+}
+
 /** @type {Record<string, Guard>} */
 const GUARDS = {
-  gateway: { isFettle: true, interval: 30, port: GATEWAY_PORT, command: `${SETUP} --listen 127.0.0.1:${GATEWAY_PORT} && ${HAS_UNIT}` },
+  gateway: { isFettle: true, interval: 30, port: GATEWAY_PORT, command: `${SETUP} ${LISTEN} && ${HAS_UNIT}` },
   fettle: { isFettle: true, interval: 30, command: `${SETUP} --no-gateway && ${HAS_UNIT}` },
   up: { isFettle: true, isParent: true, interval: 30, port: GATEWAY_PORT, command: UP },
   up_direct: { isFettle: true, isParent: true, interval: 30, command: UP },
+  compose: { isFettle: true, inCompose: true, interval: 30, port: GATEWAY_PORT, command: `${SETUP} ${LISTEN} && fettle spec | grep llm/engine` },
+  compose_image: {
+    isFettle: true, inCompose: true, isImage: true, interval: 30, port: GATEWAY_PORT, command: SETUP_IN_COMPOSE,
+    files: () => ({ '/usr/bin/fettle': FETTLE_IN_COMPOSE }),
+  },
+  member: { isFettle: true, inCluster: true, interval: 30, port: GATEWAY_PORT, command: 'fettle status' },
   unit: { interval: 0, command: 'true', restart: 'Restart=always\nRestartSec=3' },
   script: { interval: 30, command: 'systemd-run --unit guard /srv/script', files: (engine) => ({ '/srv/script': script(engine) }) },
   monit: {
@@ -71,4 +110,4 @@ const GUARDS = {
   },
 };
 
-module.exports = { GUARDS, NTFY, RECEIVER_PORT };
+module.exports = { CLUSTER, GUARDS, IMAGE_FILE, NTFY, RECEIVER_PORT, formCluster };

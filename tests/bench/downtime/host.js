@@ -1,42 +1,72 @@
-// Boots a test host for one cell, and runs driver.js in it. The hosts share one copy of the programs.
+// Boots the test hosts of one cell, and runs driver.js in the engine's. All hosts share one copy of the programs.
 'use strict';
 
 const fs = require('node:fs');
 const path = require('node:path');
 const { OllamaServer, programOf, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
+const { Docker } = require('../../support/js/docker_host.js');
 const nvml = require('../../support/js/nvml_double.js');
 const { runToEnd } = require('../../support/js/processes.js');
 const { BIN, ROOT } = require('../../support/js/scene.js');
-const { SystemdHost } = require('../../support/js/systemd_host.js');
+const { SystemdHost, addFiles } = require('../../support/js/systemd_host.js');
 const { playScene } = require('../lib/scenes.js');
 const { CASES } = require('./cases.js');
+const device = require('./device.js');
 const { ENGINES, ENGINE_NICE, GGUF, OLLAMA_TEMPLATE, SHARED } = require('./engines.js');
-const { GUARDS } = require('./guards.js');
+const { formOf } = require('./forms.js');
+const { CLUSTER, GUARDS, IMAGE_FILE, formCluster } = require('./guards.js');
 const { HOSTS } = require('./host_kinds.js');
 
-/** @typedef {import('./cases.js').Cell} Cell */
+/**
+ * @typedef {import('./cases.js').Cell} Cell
+ * @typedef {import('../../support/js/scene.js').Scene} Scene
+ */
 
 const MONIT = process.env.FETTLE_MONIT || path.join(ROOT, 'build/unpacked/monit/usr/bin/monit');
 const PROGRAMS = ['/usr/bin/fettle', '/usr/sbin/fettled', '/usr/sbin/fettle-gateway'];
+/** Those of a portable build. */
+const LIBRARIES = path.join(BIN, '../lib/fettle');
 const SOURCES = ['bench/downtime', 'bench/lib', 'bench/traffic', 'support/js', 'engines/tiny_model.js', 'engines/gguf.js'];
 const SET_UP_MS = 400_000;
 const BEYOND_LIMIT_MS = 1_800_000;
 const PRIORITY = `echo ${ENGINE_NICE} >/proc/self/autogroup; renice -n ${ENGINE_NICE} -p $$ >/dev/null`;
 const EVIDENCE = `cat /run/setup.log /run/users.log /run/nvml.state; fettle events; fettle nodes; fettle incidents 1; fettle doctor
+fettle nodes "$(fettle nodes | awk 'NR == 2 {print $1}')"
 journalctl --no-pager -o short-monotonic -n 1000 _PID=1 + _SYSTEMD_UNIT=fettled.service + _SYSTEMD_UNIT=fettle-gateway.service + _SYSTEMD_UNIT=guard.service
-journalctl --no-pager -o short-monotonic -n 2000 -u engine`;
+journalctl --no-pager -o short-monotonic -n 2000 -u engine
+[ ! -S /run/docker.sock ] || docker ps -q | xargs -n 1 docker logs --timestamps --tail 2000 2>&1`;
 
 /** @type {(engine: string) => string} */
 const engineProgram = (engine) => (engine === 'vllm' ? process.execPath : programOf(engine));
+
+/** Copies the programs and their libraries into `root`, as the package has them. @param {string} root */
+function copyFettle(root) {
+  for (const program of PROGRAMS) fs.cpSync(path.join(BIN, path.basename(program)), path.join(root, program), { dereference: true });
+  if (fs.existsSync(LIBRARIES)) fs.cpSync(LIBRARIES, path.join(root, 'usr/lib/fettle'), { recursive: true, dereference: true });
+}
+
+/** @param {string} folder the shared one */
+async function makeImage(folder) {
+  const root = path.join(folder, 'image');
+  copyFettle(root);
+  await runToEnd('strip', PROGRAMS.map((program) => path.join(root, program)), SET_UP_MS);
+  const version = /\d+\.\d+\.\d+/.exec(await runToEnd(path.join(BIN, 'fettle'), ['--version']))?.[0] ?? '';
+  await runToEnd(path.join(ROOT, 'package/make_image.sh'), [root, version, path.join(folder, path.basename(IMAGE_FILE))], SET_UP_MS);
+}
 
 /** Fills the folder that each host sees at SHARED. @param {string} folder @param {Cell[]} cells */
 async function share(folder, cells) {
   const missing = cells.map(({ engine }) => engine !== 'vllm' && unavailable(engine)).find(Boolean);
   if (missing) throw new Error(`the benchmark ${missing}`);
   fs.chmodSync(folder, 0o755);
-  const programs = cells.some(({ guard }) => GUARDS[guard].isFettle) ? PROGRAMS.map((one) => path.join(BIN, path.basename(one))) : [];
-  for (const program of programs) fs.copyFileSync(program, path.join(folder, path.basename(program)));
+  const guards = cells.map(({ guard }) => GUARDS[guard]);
+  if (guards.some((guard) => guard.isFettle)) copyFettle(path.join(folder, 'fettle'));
+  if (guards.some((guard) => guard.isImage)) await makeImage(folder);
+  if (guards.some((guard) => guard.inCompose)) {
+    if (Docker.skip(__filename)) throw new Error('the guards compose and compose_image cannot run; choose others with --guards');
+    fs.cpSync(Docker.shared, folder, { recursive: true, verbatimSymlinks: true });
+  }
   if (cells.some(({ host }) => HOSTS[host].gpu)) {
     if (nvml.missing()) throw new Error(`a host with a GPU cannot run, because ${nvml.missing()}`);
     fs.cpSync(nvml.LIBRARY, path.join(folder, 'nvml', path.basename(nvml.LIBRARY)), { dereference: true });
@@ -59,30 +89,56 @@ function packagedFiles() {
   return Object.fromEntries([unit('fettled'), unit('fettle-gateway'), ['/usr/lib/sysusers.d/fettle.conf', read('fettle.sysusers')]]);
 }
 
+/** @type {(tree: string, file: string, target: string) => void} */
+function addLink(tree, file, target) {
+  fs.mkdirSync(path.join(tree, path.dirname(file)), { recursive: true });
+  fs.symlinkSync(target, path.join(tree, file));
+}
+
+/** @param {string} tree */
+function addFettle(tree) {
+  addFiles(tree, packagedFiles());
+  for (const program of PROGRAMS) addLink(tree, program, `${SHARED}/fettle${program}`);
+}
+
 /** @param {string} tree @param {Cell} cell */
-function writeTree(tree, cell) {
-  const [engine, guard] = [ENGINES[cell.engine], GUARDS[cell.guard]];
-  const files = {
+function addEngine(tree, cell) {
+  const [engine, guard, program] = [ENGINES[cell.engine], GUARDS[cell.guard], engineProgram(cell.engine)];
+  const ip = guard.inCompose || guard.inCluster ? '0.0.0.0' : '127.0.0.1';
+  addFiles(tree, {
     '/srv/start': `#!/bin/sh
-printf . >>/run/engine.starts
-echo $$ >/run/engine.pid
-[ -e /run/no_start ] && { echo "CUDA error: out of memory" >&2; exit 1; }
-rm /run/start_hangs 2>/dev/null && exec sleep infinity
+printf . >>${device.STARTS}
+read -r pid _ <${device.HOST_PROC}/self/stat
+echo $pid >${device.MAIN_PID}
+[ -e ${device.NO_START} ] && { echo "CUDA error: out of memory" >&2; exit 1; }
+rm ${device.START_HANGS} 2>/dev/null && exec sleep infinity
 ${CASES[cell.case].disturbs ? '' : PRIORITY}
-exec env -u LD_LIBRARY_PATH ${engine.command(engineProgram(cell.engine), CASES[cell.case].machine)}
+exec env -u LD_LIBRARY_PATH ${engine.command(program, ip, CASES[cell.case].machine)}
 `,
-    '/etc/systemd/system/engine.service': `[Service]\nExecStart=/srv/start\nTimeoutStopSec=20\n${guard.restart ?? 'Restart=on-failure'}
-[Install]\nWantedBy=multi-user.target\n`,
     '/etc/systemd/system/fettled.service.d/nvml.conf': '[Service]\nEnvironmentFile=-/run/nvml.env\n',
+    ...formOf(guard).files(program, guard.restart),
     ...guard.files?.(engine),
-    ...(guard.isFettle && packagedFiles()),
-  };
-  const place = (/** @type {string} */ file) => {
-    fs.mkdirSync(path.join(tree, path.dirname(file)), { recursive: true });
-    return path.join(tree, file);
-  };
-  for (const [file, text] of Object.entries(files)) fs.writeFileSync(place(file), text, { mode: text.startsWith('#!') ? 0o755 : 0o644 });
-  for (const program of PROGRAMS) fs.symlinkSync(`${SHARED}/${path.basename(program)}`, place(program));
+  });
+  addLink(tree, device.HOST_PROC, '/proc');
+  if (guard.inCompose) Docker.furnish(tree);
+}
+
+/** @type {(scene: Scene, cell: Cell, shared: string) => Promise<SystemdHost[]>} the engine's host first */
+async function bootHosts(scene, cell, shared) {
+  const guard = GUARDS[cell.guard];
+  const hosts = [];
+  for (const name of guard.inCluster ? CLUSTER : ['gpu1']) {
+    const host = await SystemdHost.boot(scene, (/** @type {string} */ tree) => {
+      if (hosts.length === 0) addEngine(tree, cell);
+      if (guard.isFettle && !guard.isImage) addFettle(tree);
+    }, shared);
+    // Setup would otherwise find the HAProxy that the machine has for other tests.
+    await host.run('sh', '-ec', `hostname ${name}; rm -rf /etc/haproxy; systemd-sysusers`);
+    hosts.push(host);
+  }
+  if (guard.inCluster) await SystemdHost.connect(hosts);
+  if (guard.inCompose) await Docker.start(hosts[0]);
+  return hosts;
 }
 
 /**
@@ -90,27 +146,30 @@ exec env -u LD_LIBRARY_PATH ${engine.command(engineProgram(cell.engine), CASES[c
  * @param {{shared: string, keep?: string, onSetUp: () => void}} options `onSetUp` is called when the costly part is over
  * @returns {Promise<object>} the figures of driver.js
  */
-const runCell = (cell, { shared, keep, onSetUp }) => playScene(async (/** @type {import('../../support/js/scene.js').Scene} */ scene) => {
-  const host = await SystemdHost.boot(scene, (/** @type {string} */ tree) => writeTree(tree, cell), shared);
-  // Setup would otherwise find the HAProxy that the machine has for other tests.
-  await host.run('sh', '-c', 'rm -rf /etc/haproxy; systemctl enable engine');
+const runCell = (cell, { shared, keep, onSetUp }) => playScene(async (/** @type {Scene} */ scene) => {
+  const hosts = await bootHosts(scene, cell, shared);
+  const [host, entry] = hosts;
   // Linux shares the CPU out by session, so the users of all hosts must not be in one.
-  const driver = host.spawn('setsid', '--wait', process.execPath, `${SHARED}/tests/bench/downtime/driver.js`, JSON.stringify(cell), engineProgram(cell.engine));
+  const driver = host.spawn('setsid', '--wait', process.execPath, `${SHARED}/tests/bench/downtime/driver.js`,
+    JSON.stringify(cell), engineProgram(cell.engine), entry?.address ?? '127.0.0.1');
   let [output, ended] = ['', false];
   driver.stdout.on('data', (text) => {
     output += text;
+    if (output.includes('set up')) onSetUp();
     scene.bus.changed();
   });
   driver.once('close', () => {
     ended = true;
     scene.bus.changed();
   });
-  await scene.bus.until('the host is set up', SET_UP_MS, () => output || ended);
-  onSetUp();
+  await scene.bus.until('the engine serves', BEYOND_LIMIT_MS, () => output.includes('serves') || ended);
+  if (entry && !ended) await formCluster(hosts);
+  driver.stdin.end();
   await scene.bus.until('the case ends', 1000 * cell.limit + BEYOND_LIMIT_MS, () => ended);
   if (keep) {
     const name = [cell.case, cell.engine, cell.guard, cell.host, cell.start, cell.phase].join('-');
-    fs.writeFileSync(path.join(keep, `${name}.log`), await host.run('sh', '-c', EVIDENCE).catch(String));
+    const evidence = await Promise.all(hosts.slice(0, 2).map((one) => one.run('sh', '-c', EVIDENCE).catch(String)));
+    fs.writeFileSync(path.join(keep, `${name}.log`), evidence.join(''));
   }
   return JSON.parse(/^\{.*/m.exec(output)?.[0] ?? '{"error": "the driver has crashed"}');
 });

@@ -1,7 +1,7 @@
 // Turns runs into tables, and judges the requirements. What was not measured is not judged.
 'use strict';
 
-const { round } = require('../lib/figures.js');
+const { median, round } = require('../lib/figures.js');
 const { table } = require('../lib/tables.js');
 const { CASES, GROUPS } = require('./cases.js');
 const { ENGINES } = require('./engines.js');
@@ -53,19 +53,23 @@ function rowsOf(runs, cases) {
   }))));
 }
 
+/** A run without a cure counts as Infinity, which is null in JSON. @type {(runs: Run[]) => {median_s: number, worst_s: number}} */
+function spreadOf(runs) {
+  const times = runs.map((run) => (run.cured ? run.down_s : Infinity));
+  return { median_s: round(median(times)), worst_s: Math.max(...times) };
+}
+
 /** @type {(runs: Run[]) => string} */
 function downText(runs) {
-  const times = runs.map((run) => (run.cured ? Math.round(run.down_s) : Infinity));
-  const [low, high] = [Math.min(...times), Math.max(...times)];
-  if (low === Infinity) return `over ${Math.min(...runs.map((run) => run.limit))}`;
-  if (high === Infinity) return `${low} to not cured`;
-  return `${Math.round(mean(runs))}${high > low ? ` (${low}-${high})` : ''}`;
+  const textOf = (/** @type {number} */ time) => (time < Infinity ? Math.round(time) : `over ${Math.min(...runs.map((run) => run.limit))}`);
+  const { median_s: middle, worst_s: worst } = spreadOf(runs);
+  return `${textOf(middle)}${runs.length > 1 ? ` (worst of ${runs.length}: ${textOf(worst)})` : ''}`;
 }
 
 /** @type {(runs: Run[]) => string} */
 function endedText(runs) {
   const ends = runs.map((run) => ({ ...run, cured: Number.isFinite(run.ended_s), down_s: Number(run.ended_s) }));
-  const afterFree = Math.round(mean(ends) - busyFor(runs[0]));
+  const afterFree = Math.round(spreadOf(ends).median_s - busyFor(runs[0]));
   return `${downText(ends)}${busyFor(runs[0]) > 0 && cures(ends) ? ` [${afterFree}]` : ''}`;
 }
 
@@ -122,8 +126,8 @@ const rivalSpares = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => ro
 
 /** @type {(rows: Row[]) => string[]} */
 const rivalWins = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.by[guard]).flatMap((guard) => {
-  const ours = cures(row.by[guard]) ? mean(row.by[guard]) : Infinity;
-  const winners = Object.entries(row.by).filter(([name, runs]) => !GUARDS[name].isFettle && cures(runs) && mean(runs) < ours - TIE_SECONDS);
+  const ours = cures(row.by[guard]) ? spreadOf(row.by[guard]).median_s : Infinity;
+  const winners = Object.entries(row.by).filter(([name, runs]) => !GUARDS[name].isFettle && cures(runs) && spreadOf(runs).median_s < ours - TIE_SECONDS);
   const theirs = winners.map(([name, runs]) => `${name} ${downText(runs)} s`).join(', ');
   return theirs ? [`${nameOf({ ...row, guard })}: ${downText(row.by[guard])} s; ${theirs}`] : [];
 }));
@@ -166,21 +170,24 @@ function reportOf(given) {
   const runs = all.filter((run) => !run.error);
   const [faults, healthy] = [rowsOf(runs, GROUPS.faults), rowsOf(runs, GROUPS.healthy)];
   const summed = rowsOf(runs, GROUPS.summed).filter((row) => row.host === 'quiet');
-  const ends = rowsOf(runs.filter((run) => run.ended_s !== undefined), ['spin', 'stop', 'start_spins']);
+  const ends = rowsOf(runs.filter((run) => run.ended_s !== undefined), ['spin', 'stop', 'start_spins', 'first_start_spins']);
   const sums = ['script', 'monit'].flatMap((rival) => sumsAgainst(summed, rival));
   const [totals, wins] = [totalsOf(summed), [...rivalWins(faults), ...rivalSpares(healthy)]];
   const [requirements, loads] = [requirementsOf(all, sums, totals), runs.map((run) => run.load)];
+  const seeds = [...new Set(runs.flatMap((run) => run.seed ?? []))];
+  const downtimes = faults.flatMap(({ by, ...row }) => Object.entries(by).map(([guard, made]) => ({ ...row, guard, runs: made.length, ...spreadOf(made) })));
   const text = [
-    ...tableOf('Seconds until users are served: mean (range)', faults, downText),
-    ...tableOf('Seconds until the faulty process has ended: mean (range) [after the CPUs are free]', ends, endedText),
+    ...tableOf('Seconds until users are served: median (worst)', faults, downText),
+    ...tableOf('Seconds until the faulty process has ended: median (worst) [after the CPUs are free]', ends, endedText),
     ...tableOf('Runs with a restart of the healthy engine', healthy, restartText),
     ...wins.map((win) => `a rival wins  ${win}`),
     ...sums.map((one) => `sum  ${sumText(one)}`),
     ...totals.map((one) => `total  ${totalText(one)}`),
     ...(runs.length > 0 ? [`${runs.length} runs, at load averages from ${Math.min(...loads)} to ${Math.max(...loads)}`] : []),
+    ...seeds.map((seed) => `drawn with --seed ${seed}`),
     ...requirements.flatMap(verdictLines),
   ].join('\n');
-  return { text, sums, totals, rival_wins: wins, requirements, ok: requirements.every((one) => one.misses.length === 0) };
+  return { text, downtimes, sums, totals, rival_wins: wins, requirements, ok: requirements.every((one) => one.misses.length === 0) };
 }
 
 module.exports = { reportOf };

@@ -32,7 +32,7 @@ function unlessGone(action) {
 /** @type {(pid: number) => boolean} */
 const isAlive = (pid) => fs.existsSync(`/proc/${pid}/exe`);
 /** @returns {number} */
-const mainPid = () => Number(fs.readFileSync('/run/engine.pid', 'utf8'));
+const mainPid = () => Number(fs.readFileSync(device.MAIN_PID, 'utf8'));
 /** @type {(pid: number) => number[]} */
 const threadsOf = (pid) => unlessGone(() => fs.readdirSync(`/proc/${pid}/task`).map(Number)) ?? [];
 /** @returns {number[]} the main process, and the one that computes */

@@ -3,8 +3,8 @@
 
 const http = require('node:http');
 const device = require('./device.js');
+const { TOKENS_MIN } = require('./draws.js');
 
-const TOKENS = 12;
 const PATIENCE_SECONDS = 60;
 const TOOLS = [{ type: 'function', function: { name: 'edit', description: 'edits', parameters: { type: 'object', properties: {} } } }];
 
@@ -15,7 +15,7 @@ const TOOLS = [{ type: 'function', function: { name: 'edit', description: 'edits
  * @property {boolean} [stream] a stream also has tools, as an agent's does
  * @property {boolean} [waits] the client never gives up
  * @property {boolean} [counts] false for a request that only measures
- * @property {number} [port]
+ * @property {string} [address] IP:PORT
  * @property {() => void} [onText] called for each event of a stream that has text
  *
  * @typedef {object} Request
@@ -50,18 +50,18 @@ class Users {
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
 
-  /** @param {import('./engines.js').Engine} engine @param {number} port */
-  constructor(engine, port) {
+  /** @param {import('./engines.js').Engine} engine @param {string} address IP:PORT */
+  constructor(engine, address) {
     this.engine = engine;
-    this.port = port;
+    this.address = address;
   }
 
-  /** Sends a request every `seconds`: in turn a stream whose client waits, and an unstreamed one. @param {number} seconds */
-  begin(seconds) {
+  /** Sends a request every `seconds`: in turn a stream whose client waits, and an unstreamed one. @param {number} seconds @param {number} tokens */
+  begin(seconds, tokens) {
     let waits = false;
     this.#timer = setInterval(() => {
       waits = !waits;
-      this.ask({ stream: waits, waits });
+      this.ask({ stream: waits, waits, tokens });
     }, 1000 * seconds);
   }
 
@@ -70,7 +70,7 @@ class Users {
   }
 
   /** @param {Question} question @returns {Promise<Request>} when it has ended */
-  async ask({ tokens = TOKENS, prompt = 8, stream = false, waits = true, counts = true, port = this.port, onText }) {
+  async ask({ tokens = TOKENS_MIN, prompt = 8, stream = false, waits = true, counts = true, address = this.address, onText }) {
     /** @type {Request} */
     const request = { sent: now(), waits, counts, result: 'open' };
     const content = this.engine.prompt(this.requests.push(request), prompt);
@@ -81,7 +81,7 @@ class Users {
       const response = await new Promise((resolve, reject) => {
         const signal = waits ? undefined : AbortSignal.timeout(1000 * PATIENCE_SECONDS);
         const options = { method: 'POST', agent: false, signal, headers: { 'content-type': 'application/json' } };
-        http.request(`http://127.0.0.1:${port}/v1/chat/completions`, options, resolve).on('error', reject)
+        http.request(`http://${address}/v1/chat/completions`, options, resolve).on('error', reject)
           .end(JSON.stringify({ ...asked, ...(stream && { stream, tools: TOOLS }) }));
       });
       for await (const part of response.setEncoding('utf8')) {

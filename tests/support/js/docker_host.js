@@ -107,4 +107,4 @@ class Docker extends ContainerRuntime {
   }
 }
 
-module.exports = { Docker };
+module.exports = { Docker, EVENTS };

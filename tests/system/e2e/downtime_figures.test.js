@@ -1,9 +1,10 @@
-// `./dev bench downtime` counts a response only if it is whole, and its report misses each requirement when it should.
+// `./dev bench downtime` draws its runs from a seed, and counts a response only if it is whole. Its report misses each requirement when it should.
 'use strict';
 
 const assert = require('node:assert');
 const { test } = require('node:test');
 const { GROUPS } = require('../../bench/downtime/cases.js');
+const { draw, machineOf } = require('../../bench/downtime/draws.js');
 const { reportOf } = require('../../bench/downtime/report.js');
 const { resultOf } = require('../../bench/downtime/users.js');
 
@@ -43,6 +44,28 @@ test('the sum leaves out what the script does not cure, and is judged only if al
   assert.deepEqual(misses(...runs(4)), []);
   assert.deepEqual(misses(...runs(3)), ['ollama, gateway: 14 s / 21 s = 0.67, in 7 faults that script cures']);
   assert.match(reportOf(runs(4).slice(1).map(run)).text, /not measured {2}the sum/);
+});
+
+test('the report has the median and the worst, and a run without a cure is the worst', () => {
+  const report = (...runs) => reportOf(runs.map((more) => run({ case: 'spin', seed: 7, ...more })));
+  const { text, downtimes } = report({ down_s: 50 }, { down_s: 300 }, { down_s: 48 });
+  assert.match(text, /\| 50 \(worst of 3: 300\);[^]*drawn with --seed 7/);
+  assert.deepEqual(downtimes.map((row) => [row.guard, row.runs, row.median_s, row.worst_s]), [['gateway', 3, 50, 300]]);
+  assert.match(report({ down_s: 50 }, { down_s: 360, cured: false }, { down_s: 48 }).text, /\| 50 \(worst of 3: over 360\);/);
+});
+
+test('a seed repeats its draws, and twelve runs have each place of a hang with the shortest responses', () => {
+  const drawn = (seed) => Array.from({ length: 12 }, (_, i) => draw({ seed, case: 'spin', engine: 'llamacpp', start: 0 }, i, 12));
+  assert.deepEqual(drawn(1), drawn(1));
+  for (const field of ['phase', 'response']) assert.notEqual(drawn(1)[1][field], drawn(2)[1][field]);
+  for (const seed of [1, 2, 3]) {
+    assert.deepEqual(new Set(drawn(seed).filter((one) => one.response === 0.02).map((one) => one.wakeup)), new Set([0, 1, 2, 3]));
+    for (const [i, { phase, response }] of drawn(seed).entries()) {
+      assert.ok(Math.abs(phase - (i + 0.5) / 12) < 0.043, `phase ${phase} of run ${i}`);
+      const { tokens, step } = machineOf({ case: 'spin', response });
+      assert.ok(Math.abs(tokens * step - response) <= 0.011, `${tokens} tokens of ${step} s for ${response} s`);
+    }
+  }
 });
 
 test('a row that a rival wins is named', () => {
