@@ -28,4 +28,4 @@ async function startAndSettle(site) {
   await site.untilOutOfTraffic(site.layout.out);
 }
 
-module.exports = { readJson, siteOf, startAndSettle };
+module.exports = { LATER_MS, readJson, siteOf, startAndSettle };

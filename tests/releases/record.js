@@ -10,6 +10,7 @@ const { LIST, surveyGateway } = require('./gateway.js');
 const { siteOf, startAndSettle } = require('./opened.js');
 const { Site, FOLDER } = require('./site.js');
 const survey = require('./survey.js');
+const { recordUp } = require('./up.js');
 
 const FILLER_BYTES = 250000;
 const FILLER_WRITES = 70; // a little more than the 16 MiB after which the log is compacted
@@ -101,6 +102,7 @@ async function record(release, etc) {
     fs.copyFileSync(stateFile, path.join(release, LIST));
     list('gateway', offered);
   });
+  await Scene.play((scene) => recordUp(scene, release));
 }
 
 const [name, etc] = process.argv.slice(2);

@@ -13,6 +13,7 @@ const { testMigration } = require('./migration.js');
 const { readJson, siteOf, startAndSettle } = require('./opened.js');
 const { DATA } = require('./site.js');
 const survey = require('./survey.js');
+const { UP, assertUpKeepsHistory, assertUpKeepsTrying } = require('./up.js');
 
 const LIMIT = { timeout: 180000 };
 const RECOVERY_GAP = 1000000;
@@ -113,4 +114,12 @@ for (const { name } of releases) {
 
   test(`${name}: the gateway serves by its saved list`, LIMIT, () =>
     Scene.play((scene) => assertServesByList(scene, release)));
+
+  if (!fs.existsSync(path.join(release, UP))) continue;
+
+  test(`${name}: \`fettle up --name\` finds its node, its ports and its history in its folder`, LIMIT, () =>
+    Scene.play((scene) => assertUpKeepsHistory(scene, release)));
+
+  test(`${name}: \`fettle up --name\` knows that its command has served, and repairs a failing start`, LIMIT, () =>
+    Scene.play((scene) => assertUpKeepsTrying(scene, release)));
 }

@@ -37,14 +37,22 @@ const LAYOUT = {
 };
 
 class Site {
-  /** Starts everything but the member. `down`: the nodes that do not listen. */
-  static async start(scene, down = [], layout = LAYOUT) {
+  socket = SOCKET;
+
+  /** Writes the layout's files, and starts nothing. */
+  static prepare(scene, layout) {
     assert.ok(process.env.FETTLE_ISOLATED, 'run this through tests/releases/isolated.sh');
     fs.rmSync(FOLDER, { recursive: true, force: true });
     fs.mkdirSync(FOLDER);
     for (const [name, text] of Object.entries(layout.files)) fs.writeFileSync(`${FOLDER}/${name}`, text);
     const site = Object.assign(new Site(), { scene, layout, servers: new Map(), failing: new Set(), alerts: [] });
     scene.atEnd(() => Promise.all([...site.servers.keys()].map((name) => site.stopServer(name))));
+    return site;
+  }
+
+  /** Starts everything but the member. `down`: the nodes that do not listen. */
+  static async start(scene, down = [], layout = LAYOUT) {
+    const site = Site.prepare(scene, layout);
     for (const name of Object.keys(PORTS)) if (!down.includes(name)) await site.startServer(name);
     site.haproxy = haproxyConfig(FOLDER, HAPROXY_PORT, layout.servers.map((name) => ({ name, port: PORTS[name] })));
     await startHaproxy(scene.processes, site.haproxy);
@@ -90,31 +98,33 @@ class Site {
     return this.scene.processes.kill('fettled').exit;
   }
 
-  /** Writes the files of the data directory to `folder`, each compressed. */
-  packData(folder) {
+  /** Writes the files below `from` to `folder`, each compressed. */
+  packData(folder, from = DATA) {
     fs.mkdirSync(folder);
     const params = { [zlib.constants.BROTLI_PARAM_QUALITY]: 9, [zlib.constants.BROTLI_PARAM_LGWIN]: 24 };
-    for (const name of fs.readdirSync(DATA).filter((one) => one !== 'reserve')) {
-      const packed = zlib.brotliCompressSync(fs.readFileSync(path.join(DATA, name)), { params });
-      fs.writeFileSync(path.join(folder, `${name}.br`), packed);
+    for (const name of fs.readdirSync(from).filter((one) => one !== 'reserve')) {
+      const file = path.join(from, name);
+      if (fs.statSync(file).isDirectory()) this.packData(path.join(folder, name), file);
+      else fs.writeFileSync(path.join(folder, `${name}.br`), zlib.brotliCompressSync(fs.readFileSync(file), { params }));
     }
   }
 
-  unpackData(folder) {
-    fs.mkdirSync(DATA, { mode: 0o700 });
+  unpackData(folder, to = DATA) {
+    fs.mkdirSync(to, { mode: 0o700, recursive: true });
     for (const name of fs.readdirSync(folder)) {
-      const bytes = zlib.brotliDecompressSync(fs.readFileSync(path.join(folder, name)));
-      fs.writeFileSync(path.join(DATA, path.basename(name, '.br')), bytes, { mode: 0o600 });
+      const [file, unpacked] = [path.join(folder, name), path.join(to, path.basename(name, '.br'))];
+      if (fs.statSync(file).isDirectory()) this.unpackData(file, unpacked);
+      else fs.writeFileSync(unpacked, zlib.brotliDecompressSync(fs.readFileSync(file)), { mode: 0o600 });
     }
   }
 
   fettle(...args) {
-    return runToEnd(FETTLE, ['--socket', SOCKET, ...args]);
+    return runToEnd(FETTLE, ['--socket', this.socket, ...args]);
   }
 
   /** {status, body} of a request on the local socket. */
   ask(method, route, body) {
-    return request({ socketPath: SOCKET, method, path: route, timeoutMs: ANSWER_MS,
+    return request({ socketPath: this.socket, method, path: route, timeoutMs: ANSWER_MS,
       headers: { 'content-type': 'application/json' }, body: body && JSON.stringify(body) });
   }
 
