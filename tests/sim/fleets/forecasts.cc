@@ -34,7 +34,9 @@ void Forecasts::delivered(const core::Alert& alert) {
   }
   Forecast& forecast = forecasts_[alert.page] = {.text = alert.text};
   for (const auto& node : nodes_) {
-    if (alert.text.contains(node->name() + " runs as ")) forecast.node = node->name();
+    const std::string& name = node->name();
+    if (alert.text.contains(name + " runs as ") || alert.text.starts_with(name + " of "))
+      forecast.node = name;
   }
   forecast.denies = core::line_matches(
       "does not repair|makes no|restarts no|not restart it|restart w* not help|no node to repair.",
