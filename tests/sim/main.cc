@@ -44,7 +44,7 @@ struct Options {
 
 constexpr const char* kNoise = "noise";        // its worlds are of another kind
 constexpr const char* kTraffic = "traffic";    // those worlds, under the cases of LLM traffic
-constexpr const char* kFleets = "fleets";      // drawn fleets behind the gateway, with one member
+constexpr const char* kFleets = "fleets";      // drawn fleets behind one to three gateways
 constexpr const char* kTriggers = "triggers";  // playbooks that stop nodes, with one member
 
 bool is_fleet(const Options& order) { return order.profile == kNoise || order.profile == kTraffic; }

@@ -101,8 +101,11 @@ void Canary::look(Instant timeout, Done done) {
 }
 
 core::NodeSituation Canary::situation() const {
-  core::NodeSituation node{
-      .now = play_.now(), .hints = hints, .users = users_(), .canary_in_doubt = in_doubt_};
+  core::NodeSituation node{.now = play_.now(),
+                           .hints = hints,
+                           .users = users_(),
+                           .observers = observers,
+                           .canary_in_doubt = in_doubt_};
   const auto next = node.users.activity.next_model;
   node.changes_model = play_.scenario.is_ollama() && next && next != stable_hash(asked().model);
   return node;

@@ -32,6 +32,7 @@ class Canary {
   [[nodiscard]] bool is_suspect() const;
 
   core::CanaryHints hints;
+  std::uint32_t observers = 1;  // that take turns
   core::InferencePolicy policy;
 
  private:

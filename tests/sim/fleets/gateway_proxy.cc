@@ -37,7 +37,10 @@ std::string report_in_words(const gateway::RescueReport& report) {
 
 }  // namespace
 
-GatewayProxy::GatewayProxy(Play& play, Nodes& nodes) : play_(play), nodes_(nodes) { tick(); }
+GatewayProxy::GatewayProxy(Play& play, Nodes& nodes, std::size_t member)
+    : play_(play), nodes_(nodes), label_(play.label("gateway", member)) {
+  tick();
+}
 
 void GatewayProxy::tick() {
   services_.tick();
@@ -73,8 +76,7 @@ std::unique_ptr<gateway::ServerPort> GatewayProxy::open(const gateway::ServerCon
   const auto id = wire::id_in(head);
   const Request* request = id ? &play_.scenario.requests.at(*id) : nullptr;
   if (request != nullptr && play_.tracing) {
-    play_.trace("gateway",
-                request_name(*request) + " goes to " + server.name + "; " + node.state());
+    play_.trace(label_, request_name(*request) + " goes to " + server.name + "; " + node.state());
   }
   return node.open(request, fresh, events);
 }
@@ -82,7 +84,7 @@ std::unique_ptr<gateway::ServerPort> GatewayProxy::open(const gateway::ServerCon
 void GatewayProxy::report(const gateway::Report& report) {
   const auto* attempt = std::get_if<gateway::AttemptReport>(&report);
   if (attempt == nullptr || attempt->end != gateway::AttemptEnd::Whole) {
-    play_.note("gateway", std::visit([](const auto& one) { return report_in_words(one); }, report));
+    play_.note(label_, std::visit([](const auto& one) { return report_in_words(one); }, report));
   }
   play_.clock.after(kHop, [this, report] { on_report(report); });
 }

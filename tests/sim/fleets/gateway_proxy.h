@@ -14,7 +14,7 @@ class GatewayProxy final : public Proxy, public gateway::Outside {
  public:
   static constexpr const char* kListen = "127.0.0.1:8080";
 
-  GatewayProxy(Play& play, Nodes& nodes);
+  GatewayProxy(Play& play, Nodes& nodes, std::size_t member);
 
   Call take(const Request& request, gateway::ClientPort& client) override;
   /// What its control socket does.
@@ -35,6 +35,7 @@ class GatewayProxy final : public Proxy, public gateway::Outside {
 
   Play& play_;
   Nodes& nodes_;
+  std::string label_;
   std::string listen_ = kListen;
   gateway::Services services_{*this};
 };

@@ -28,6 +28,7 @@ inline std::string node_name(std::size_t index) { return "n" + std::to_string(in
 inline std::size_t node_index(const std::string& name) {
   return static_cast<std::size_t>(name.at(1) - '0');
 }
+inline std::string member_name(std::size_t index) { return "m" + std::to_string(index + 1); }
 inline std::string request_name(const Request& request) {
   return request.is_of_user() ? "#" + std::to_string(request.id) : "canary";
 }
@@ -55,9 +56,13 @@ struct Play {
   }
   [[nodiscard]] core::Time now() const { return time_of(clock.now()); }
 
+  /// How the trace names a part of a member, such as its gateway.
+  [[nodiscard]] std::string label(const std::string& part, std::size_t member) const {
+    return scenario.members == 1 ? part : member_name(member) + " " + part;
+  }
   void trace(const std::string& who, const std::string& what) const {
     if (!tracing) return;
-    std::fprintf(stderr, "%9.3f %-7s %s\n", in_seconds(clock.now()), who.c_str(), what.c_str());
+    std::fprintf(stderr, "%9.3f %-10s %s\n", in_seconds(clock.now()), who.c_str(), what.c_str());
   }
   /// The same for what goes into the seed's hash.
   void note(const std::string& who, const std::string& what) {

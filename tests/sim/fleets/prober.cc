@@ -8,12 +8,15 @@
 
 namespace fettle::sim::fleets {
 
-Prober::Prober(Play& play, Nodes& nodes, Hooks hooks) : play_(play), hooks_(std::move(hooks)) {
+Prober::Prober(Play& play, Nodes& nodes, std::size_t member, Hooks hooks)
+    : play_(play), label_(play.label("probe", member)), hooks_(std::move(hooks)) {
+  const bool sees_processes = member == kNodesHost && play.scenario.sees_processes;
   for (const auto& node : nodes) {
     const auto users = [this, name = node->name()] { return hooks_.users_say(name); };
     nodes_.push_back({.node = node.get(), .canary = std::make_unique<Canary>(play, *node, users)});
     nodes_.back().progress =
-        std::make_unique<ProgressProbe>(play, *node, *nodes_.back().canary, users);
+        std::make_unique<ProgressProbe>(play, *node, *nodes_.back().canary, users, sees_processes);
+    if (member != kNodesHost) continue;
     nodes_.back().stops.heard(play.now(), node->run_facts());
     node->on_change = [this, &node = *node] {
       nodes_[node_index(node.name())].stops.heard(play_.now(), node.run_facts());
@@ -29,8 +32,11 @@ void Prober::watch(const std::vector<core::Watch>& watches) {
       {"tcp", &Prober::look_at_port},        {"http", &Prober::look_at_health},
       {"director", &Prober::look_at_users},  {"engine", &Prober::look_at_counters},
       {"process", &Prober::look_at_process}, {"inference", &Prober::ask_canary}};
-  for (const core::Watch& watch : watches)
-    nodes_[node_index(watch.node)].canary->hints = watch.hints;
+  for (const core::Watch& watch : watches) {
+    Canary& canary = *nodes_[node_index(watch.node)].canary;
+    canary.hints = watch.hints;
+    canary.observers = watch.turn.of;
+  }
   judge_.watch(watches);
   const core::LookTimes::Changes changes = times_.watch(watches, {play_.now()});
   FETTLE_ASSERT(changes.gone.empty());
@@ -205,15 +211,15 @@ void Prober::finish(const Target& target, core::Sample sample) {
     sample = *judgement.read;
     probed(target).wants_details = judgement.needs.details;
     if (play_.tracing && judgement.opinion)
-      play_.trace("probe", "activity at " + sample.node + ": " +
-                               core::text_reading(sample.readings, "activity"));
+      play_.trace(label_, "activity at " + sample.node + ": " +
+                              core::text_reading(sample.readings, "activity"));
   }
   const bool is_news = std::exchange(probe.last, judgement.counted) != judgement.counted;
   if (play_.tracing && (is_news || sample.canary)) {
-    play_.trace("probe", sample.probe + " at " + sample.node + ": " +
-                             std::string(to_string(sample.outcome)) + ", counted as " +
-                             std::string(to_string(judgement.counted)) +
-                             (sample.skipped ? " (skipped)" : " ") + sample.detail);
+    play_.trace(label_, sample.probe + " at " + sample.node + ": " +
+                            std::string(to_string(sample.outcome)) + ", counted as " +
+                            std::string(to_string(judgement.counted)) +
+                            (sample.skipped ? " (skipped)" : " ") + sample.detail);
   }
   probe.passes = judgement.counted == core::Outcome::Pass ? probe.passes + 1 : 0;
   hooks_.probed(sample, judgement.counted);

@@ -1,4 +1,4 @@
-// Prober: the member's probes, begun by core::LookTimes and judged by core::Judge, as
+// Prober: a member's probes, begun by core::LookTimes and judged by core::Judge, as
 // probes/scheduler.cc and daemon/work/observer.cc do it.
 #pragma once
 
@@ -21,7 +21,7 @@ class Prober {
     std::function<void(core::Opinion)> report;
   };
 
-  Prober(Play& play, Nodes& nodes, Hooks hooks);
+  Prober(Play& play, Nodes& nodes, std::size_t member, Hooks hooks);
 
   void watch(const std::vector<core::Watch>& watches);
   void hurry(const std::string& node, core::Duration gap, core::Question which);
@@ -64,6 +64,7 @@ class Prober {
   void finish(const Target& target, core::Sample sample);
 
   Play& play_;
+  std::string label_;
   Hooks hooks_;
   std::vector<Probed> nodes_;
   core::Judge judge_;

@@ -9,8 +9,13 @@
 
 namespace fettle::sim::fleets {
 
-ProgressProbe::ProgressProbe(Play& play, Node& node, const Canary& canary, Canary::UsersSay users)
-    : play_(play), node_(node), canary_(canary), users_(std::move(users)) {}
+ProgressProbe::ProgressProbe(Play& play, Node& node, const Canary& canary, Canary::UsersSay users,
+                             bool sees_processes)
+    : play_(play),
+      node_(node),
+      canary_(canary),
+      users_(std::move(users)),
+      sees_processes_(sees_processes) {}
 
 void ProgressProbe::read(const Done& done) {
   if (play_.scenario.is_ollama()) return read_runner(done);
@@ -28,14 +33,14 @@ void ProgressProbe::read(const Done& done) {
 
 bool ProgressProbe::knows_of_work() {
   const bool computes = std::exchange(busy_for_, node_.busy_for()) != node_.busy_for();
-  return (computes && play_.scenario.sees_processes) || users_().running > 0 || canary_.waits() ||
+  return (computes && sees_processes_) || users_().running > 0 || canary_.waits() ||
          canary_.is_suspect() || !slots_.is_known() || slots_.running() > 0;
 }
 
 void ProgressProbe::read_runner(const Done& done) {
   core::Sample nothing{.outcome = core::Outcome::Nothing};
-  if (!node_.model() || play_.scenario.slots == Slots::Never) {
-    const bool rests = play_.scenario.sees_processes && node_.has_process() && !node_.model();
+  if (!sees_processes_ || !node_.model() || play_.scenario.slots == Slots::Never) {
+    const bool rests = sees_processes_ && node_.has_process() && !node_.model();
     nothing.cause.obstacle = rests ? core::Obstacle::Resting : core::Obstacle::NoMetrics;
     return done(nothing);
   }

@@ -11,7 +11,9 @@ class ProgressProbe {
  public:
   using Done = Canary::Done;
 
-  ProgressProbe(Play& play, Node& node, const Canary& canary, Canary::UsersSay users);
+  /// `sees_processes`: its member does, and so finds an Ollama's runners.
+  ProgressProbe(Play& play, Node& node, const Canary& canary, Canary::UsersSay users,
+                bool sees_processes);
 
   /// It may call `done` at once, or never: the caller has the timeout.
   void read(const Done& done);
@@ -27,6 +29,7 @@ class ProgressProbe {
   Node& node_;
   const Canary& canary_;
   Canary::UsersSay users_;
+  bool sees_processes_;
   core::SlotProgress slots_;
   core::SlotCounters counters_;
   core::Values metrics_;      // the newest

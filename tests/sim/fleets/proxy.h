@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "gateway/rules/ports.h"
 #include "tests/sim/fleets/node.h"
@@ -16,6 +17,9 @@ class Proxy {
   virtual ~Proxy() = default;
   virtual Call take(const Request& request, gateway::ClientPort& client) = 0;
 };
+
+/// By member.
+using Proxies = std::vector<Proxy*>;
 
 enum class Balance : std::uint8_t {
   LeastConnections,

@@ -1,4 +1,5 @@
 // The plays of one seed.
+#include "base/check.h"
 #include "tests/sim/fleets/score.h"
 #include "tests/sim/fleets/site.h"
 #include "tests/sim/fleets/users.h"
@@ -43,8 +44,12 @@ void play_behind_plain_proxy(Play& play, Balance balance) {
                      " proxy; only what goes wrong");
   Nodes nodes = nodes_of(play);
   Promises promises(play, nodes);
-  const auto proxy = make_plain_proxy(play, nodes, balance);
-  const Users users(play, *proxy, promises);
+  std::vector<std::unique_ptr<Proxy>> owned;
+  Proxies proxies;
+  for (std::size_t i = 0; i < play.scenario.members; ++i) {
+    proxies.push_back(owned.emplace_back(make_plain_proxy(play, nodes, balance)).get());
+  }
+  const Users users(play, proxies, promises);
   run_until(play, [&] { return users.are_done(); });
 }
 
@@ -53,9 +58,8 @@ void play_behind_fettle(Play& play) {
   play.behind_fettle = true;
   Nodes nodes = nodes_of(play);
   Promises promises(play, nodes);
-  GatewayProxy gateway(play, nodes);
-  const Site site(play, nodes, gateway, promises);
-  const Users users(play, gateway, promises);
+  Site site(play, nodes, promises);
+  const Users users(play, site.gateways(), promises);
   run_until(play, [&] { return users.are_done() && site.is_settled(); });
   run_for(play, kAftermath);
 }

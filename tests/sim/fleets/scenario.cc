@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "base/bytes.h"
+#include "tests/sim/fleets/play.h"
 #include "tests/sim/fleets/score.h"
 #include "tests/sim/noise/recorded.h"
 
@@ -45,6 +46,8 @@ class Drawing {
     draw_host();
     const bool is_plain = is_healthy(drawn_.seed) && drawn_.look_alike == LookAlike::None;
     if (compiles && is_plain && drawn_.sees_processes) add_compilation();
+    use_stream("members");
+    if (rng_.between(1, 6) == 1) draw_members();
   }
 
  private:
@@ -350,6 +353,14 @@ class Drawing {
     drawn_.busy_host = {from, from + lasts, spread(2, is_mild ? 3 : 10)};
   }
 
+  void draw_members() {
+    const std::size_t count = drawn_.members = rng_.between(2, 3);
+    drawn_.entry = one_of({Entry::Fixed, Entry::Spread, Entry::Moves});
+    drawn_.enters_at = rng_.between(drawn_.entry == Entry::Fixed ? kNodesHost + 1 : 0, count - 1);
+    drawn_.moves_to = (drawn_.enters_at + rng_.between(1, count - 1)) % count;
+    drawn_.moves_after = from_seconds(uniform(-20, 100));
+  }
+
   /// Many small kernels grow the memory steadily, and large ones in bursts, as measured at Numba
   /// and Mesa. A longer pause than these is a hang by the rules.
   void add_compilation() {
@@ -446,12 +457,27 @@ std::string in_words(const Compilation& plan) {
   return out.str();
 }
 
+std::string members_in_words(const Scenario& scenario) {
+  if (scenario.members == 1) return "";
+  const std::string count = "; " + std::to_string(scenario.members) + " gateways, users ";
+  if (scenario.entry == Entry::Spread) return count + "at all";
+  std::string first = count + "at " + member_name(scenario.enters_at);
+  if (scenario.entry == Entry::Fixed) return first;
+  return first + ", from " + seconds_text(scenario.fault_at + scenario.moves_after) + " at " +
+         member_name(scenario.moves_to);
+}
+
 }  // namespace
 
 Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) {
   Drawing(*this).draw();
   draw_unseen_fault(*this);
   last_request_at = std::ranges::max(requests, {}, &Request::at).at;
+}
+
+std::size_t Scenario::entry_of(const Request& request, Instant now) const {
+  if (entry == Entry::Spread) return Rng(Rng(seed).next() - request.origin()).next() % members;
+  return entry == Entry::Moves && now >= fault_at + moves_after ? moves_to : enters_at;
 }
 
 std::string to_string(const Request& request) {
@@ -493,6 +519,7 @@ std::string to_string(const Scenario& scenario) {
       << " requests of " << kTrafficNames.at(static_cast<std::size_t>(scenario.traffic))
       << " at load " << scenario.load << kShared.at(static_cast<std::size_t>(scenario.sharing))
       << "; host: " << kHostNames.at(static_cast<std::size_t>(scenario.host))
+      << members_in_words(scenario)
       << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
   if (scenario.look_alike == LookAlike::LongPrompt) out << ", but a long prompt";
   if (scenario.look_alike == LookAlike::Neighbour) out << ", but a busy neighbour";

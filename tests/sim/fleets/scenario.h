@@ -114,6 +114,16 @@ enum class Unseen : std::uint8_t {
   Playbook    // in Fault::Restart, a playbook keeps the only node out for 6 minutes
 };
 
+/// The member on whose host all nodes run.
+inline constexpr std::size_t kNodesHost = 0;
+
+/// At which members' proxies the users enter.
+enum class Entry : std::uint8_t {
+  Fixed,   // all at one; if there are several, not at the nodes' host
+  Spread,  // each conversation at a drawn one
+  Moves    // all at one and later at another, as behind keepalived; running requests stay
+};
+
 /// How a faulty node comes back. ByItself: its fault ends, or its unit has `Restart=`.
 enum class Return : std::uint8_t { ByItself, ByRestart, Never };
 
@@ -202,7 +212,7 @@ struct Scenario {
   bool buffers_calls = false;      // a tool call leaves when it is whole
   std::size_t waiting_max = 0;     // a longer queue gets 503; 0: it has no bound
   bool proven = true;              // the engine has passed the gateway's proof
-  bool sees_processes = false;     // the member can read the nodes' processes
+  bool sees_processes = false;     // the nodes' host can read their processes
   bool runs_llama_server = false;  // llama.cpp, and Ollama since 0.30
   Slots slots = Slots::Never;
 
@@ -214,6 +224,12 @@ struct Scenario {
 
   HostKind host = HostKind::NoGpu;
   BusySpell busy_host;
+
+  std::size_t members = 1;  // each has a proxy
+  Entry entry = Entry::Fixed;
+  std::size_t enters_at = kNodesHost;
+  std::size_t moves_to = kNodesHost;
+  Instant moves_after{0};  // from `fault_at`
 
   LookAlike look_alike = LookAlike::None;
   BusySpell busy_first_node;
@@ -230,7 +246,7 @@ struct Scenario {
   double severity = 0;                 // times as slow, or the share of errors
   bool spins = false;                  // a hung engine keeps its processor busy
   bool spins_without_gpu = false;      // and its GPU rests meanwhile
-  bool lost_member = false;            // the group has a second member, which is lost
+  bool lost_member = false;            // the cluster has a further member, which is lost
   std::optional<std::size_t> drained;  // an operator keeps this sound node out of traffic
 
   [[nodiscard]] bool is_vllm() const {
@@ -263,6 +279,8 @@ struct Scenario {
     return unseen != Unseen::No &&
            (!request.is_of_user() || (unseen == Unseen::OneModel && request.model == 0));
   }
+  /// The member whose proxy gets a try that begins at `now`.
+  [[nodiscard]] std::size_t entry_of(const Request& request, Instant now) const;
   /// The tokens of its prompt that the turn before it had too.
   [[nodiscard]] std::uint32_t repeated(const Request& request) const {
     return request.previous ? requests.at(*request.previous).prompt : 0;

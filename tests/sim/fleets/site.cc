@@ -9,22 +9,25 @@
 namespace fettle::sim::fleets {
 namespace {
 
-constexpr const char* kMember = "m1";
-constexpr const char* kIncarnation = "i-m1";
 constexpr const char* kService = "chat";
 constexpr Instant kCommitTakes = milliseconds(3);
 
+std::string incarnation_of(const std::string& member) { return "i-" + member; }
+
 core::Spec spec_of(const Scenario& scenario) {
+  const std::string ip = scenario.members == 1 ? "127.0.0.1" : "10.0.0.1";
+  std::string hosts = member_name(0);
+  for (std::size_t i = 1; i < scenario.members; ++i) hosts += ", " + member_name(i);
   const char* profile = scenario.is_vllm() ? "vllm" : scenario.is_ollama() ? "ollama" : "llamacpp";
   std::string text = std::string("version: 2\nservices:\n  - name: ") + kService +
                      "\n    engine: " + profile + "\n    model: {id: m}\n    nodes:\n";
   for (std::size_t i = 0; i < scenario.machines.size(); ++i) {
-    text += "      - {name: " + node_name(i) +
-            ", address: \"127.0.0.1:" + std::to_string(8000 + i) + "\", host: " + kMember +
+    text += "      - {name: " + node_name(i) + ", address: \"" + ip + ":" +
+            std::to_string(8000 + i) + "\", host: " + member_name(kNodesHost) +
             ", unit: " + node_name(i) + ".service" +
             (scenario.fault == Fault::SharedGpu ? ", gpus: [0]}\n" : "}\n");
   }
-  text += std::string("    traffic: {kind: gateway, host: ") + kMember + ", listen: \"" +
+  text += "    traffic: {kind: gateway, hosts: [" + hosts + "], listen: \"" +
           GatewayProxy::kListen +
           "\"}\n"
           "receivers: [{name: oncall, kind: webhook, url: \"http://127.0.0.1/hook\"}]\n"
@@ -42,43 +45,34 @@ core::Spec spec_of(const Scenario& scenario) {
 
 }  // namespace
 
-Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
-    : play_(play),
-      nodes_(nodes),
-      gateway_(gateway),
-      promises_(promises),
-      prober_(play, nodes,
-              {.users_say = [this](const std::string& node) { return watcher_.users_say(node); },
-               .probed = [this](const core::Sample& sample,
-                                core::Outcome counted) { watcher_.probed(sample, counted); },
+Site::Member::Member(Site& site, std::size_t index)
+    : name(member_name(index)),
+      gateway(site.play_, site.nodes_, index),
+      prober(site.play_, site.nodes_, index,
+             {.users_say = [this](const std::string& node) { return watcher.users_say(node); },
+              .probed = [this](const core::Sample& sample,
+                               core::Outcome counted) { watcher.probed(sample, counted); },
+              .report =
+                  [this, &site](core::Opinion opinion) {
+                    site.propose(
+                        core::command::Heard({name, incarnation_of(name), {std::move(opinion)}}));
+                  }}),
+      watcher(site.play_, site.nodes_, index, gateway,
+              {.hurry = [this](const std::string& node, core::Duration gap,
+                               core::Question which) { prober.hurry(node, gap, which); },
                .report =
-                   [this](core::Opinion opinion) {
-                     propose(core::command::Heard({kMember, kIncarnation, {std::move(opinion)}}));
-                   }}),
-      watcher_(play, nodes, gateway,
-               {.hurry = [this](const std::string& node, core::Duration gap,
-                                core::Question which) { prober_.hurry(node, gap, which); },
-                .report =
-                    [this](core::DirectorView view) {
-                      auto news =
-                          news_of(engine_.state(), {kMember, {{kService, std::move(view)}}});
-                      if (!news.views.empty()) propose(core::command::Heard(std::move(news)));
-                    }}) {
-  const core::MemberFacts facts{.name = kMember,
-                                .incarnation = kIncarnation,
-                                .level = core::kEngineLevel,
-                                .allow = {{"gateway", {GatewayProxy::kListen}}, {"units", {"*"}}}};
-  apply(core::command::Found{"fleets", {facts}});
-  apply(core::command::RaiseLevel{core::kEngineLevel});
-  apply(core::command::ApplySpec{.spec = spec_of(play.scenario), .by = "fleets"});
-  if (play.scenario.lost_member) {
-    const core::MemberFacts agent{.name = "m2",
-                                  .incarnation = "i-m2",
-                                  .level = core::kEngineLevel,
-                                  .role = core::MemberRole::Agent};
-    apply(core::command::UpdateMembers{.facts = {agent}});
-    apply(core::command::UpdateMembers{.lost = {{agent.name, "its host is off"}}});
-  }
+                   [this, &site](core::DirectorView view) {
+                     auto news =
+                         news_of(site.engine_.state(), {name, {{kService, std::move(view)}}});
+                     if (!news.views.empty()) site.propose(core::command::Heard(std::move(news)));
+                   }}) {}
+
+Site::Site(Play& play, Nodes& nodes, Promises& promises)
+    : play_(play), nodes_(nodes), promises_(promises) {
+  found_cluster();
+  for (std::size_t i = 0; i < play.scenario.members; ++i) members_.emplace_back(*this, i);
+  watches_changed_ = true;
+  follow_state();
   if (const auto drained = play.scenario.drained) {
     play.clock.after(seconds(5), [this, node = node_name(*drained)] {
       apply(core::command::Isolate{.node = node, .by = "fleets", .force = true});
@@ -88,6 +82,35 @@ Site::Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises)
     play.clock.at(play.scenario.fault_at, [this] { restart_as_operator(); });
   }
   each_second();
+}
+
+void Site::found_cluster() {
+  const Scenario& scenario = play_.scenario;
+  std::vector<core::MemberFacts> voters;
+  voters.reserve(scenario.members);
+  for (std::size_t i = 0; i < scenario.members; ++i) {
+    voters.push_back({.name = member_name(i),
+                      .incarnation = incarnation_of(member_name(i)),
+                      .level = core::kEngineLevel,
+                      .allow = {{"gateway", {GatewayProxy::kListen}}, {"units", {"*"}}}});
+  }
+  apply(core::command::Found{"fleets", std::move(voters)});
+  apply(core::command::RaiseLevel{core::kEngineLevel});
+  apply(core::command::ApplySpec{.spec = spec_of(scenario), .by = "fleets"});
+  if (!scenario.lost_member) return;
+  const std::string name = member_name(scenario.members);
+  const core::MemberFacts agent{.name = name,
+                                .incarnation = incarnation_of(name),
+                                .level = core::kEngineLevel,
+                                .role = core::MemberRole::Agent};
+  apply(core::command::UpdateMembers{.facts = {agent}});
+  apply(core::command::UpdateMembers{.lost = {{name, "its host is off"}}});
+}
+
+Proxies Site::gateways() {
+  Proxies all;
+  for (Member& member : members_) all.push_back(&member.gateway);
+  return all;
 }
 
 bool Site::is_settled() const {
@@ -135,7 +158,7 @@ void Site::take(const core::Effect& effect) {
   } else if (const auto* cancel = std::get_if<effects::Cancel>(&effect)) {
     answer(cancel->key, {.state = core::TaskState::Cancelled});
   } else if (const auto* due = std::get_if<effects::Deliver>(&effect)) {
-    propose(core::command::AlertBegun{due->key, kMember});
+    propose(core::command::AlertBegun{due->key, member_name(0)});
   } else if (const auto* send = std::get_if<effects::Send>(&effect)) {
     deliver(*send);
   }
@@ -155,9 +178,12 @@ void Site::take_event(const core::Event& event) {
 }
 
 void Site::follow_state() {
-  if (std::exchange(watches_changed_, false)) prober_.watch(engine_.watches(kMember));
-  for (core::DirectorWatch& watch : engine_.director_watches(kMember)) {
-    watcher_.watch(std::move(watch), Index{index_});
+  const bool watches_changed = std::exchange(watches_changed_, false);
+  for (Member& member : members_) {
+    if (watches_changed) member.prober.watch(engine_.watches(member.name));
+    for (core::DirectorWatch& watch : engine_.director_watches(member.name)) {
+      member.watcher.watch(std::move(watch), Index{index_});
+    }
   }
   const core::Time due = engine_.next_wake();
   if (due >= woken_at_) return;
@@ -170,9 +196,11 @@ void Site::follow_state() {
 }
 
 void Site::each_second() {
-  auto lacks = watcher_.outage_reports();
-  lacks.merge(prober_.warnings());
-  if (const core::MemberFacts& known = engine_.state().members.at(kMember); lacks != known.lacks) {
+  for (Member& member : members_) {
+    auto lacks = member.watcher.outage_reports();
+    lacks.merge(member.prober.warnings());
+    const core::MemberFacts& known = engine_.state().members.at(member.name);
+    if (lacks == known.lacks) continue;
     core::MemberFacts facts = known;
     facts.lacks = std::move(lacks);
     propose(core::command::UpdateMembers{.facts = {std::move(facts)}});
@@ -188,7 +216,7 @@ void Site::deliver(const core::effect::Send& order) {
   play_.note("ALERT", std::string(to_string(alert.severity)) + ", " +
                           std::string(to_string(alert.status)) + ": " + alert.text);
   promises_.delivered(alert);
-  propose(core::command::AlertFinished{.key = order.key, .by = kMember, .attempt = order.attempt});
+  propose(core::command::AlertFinished{.key = order.key, .by = order.by, .attempt = order.attempt});
 }
 
 void Site::perform(const core::Task& task) {
@@ -200,7 +228,8 @@ void Site::perform(const core::Task& task) {
 }
 
 void Site::steer(const core::Task& task, bool out) {
-  const gateway::Reply reply = gateway_.carry_out(
+  Member& member = *std::ranges::find(members_, task.key.host, &Member::name);
+  const gateway::Reply reply = member.gateway.carry_out(
       gateway::SetServer{.service = kService,
                          .server = core::text_option(task.input, "server"),
                          .admin = out ? gateway::Admin::Maint : gateway::Admin::Ready});
@@ -212,6 +241,7 @@ void Site::steer(const core::Task& task, bool out) {
 }
 
 void Site::restart(const core::Task& task) {
+  FETTLE_ASSERT(task.key.host == member_name(kNodesHost));
   Node& node = *nodes_.at(node_index(core::text_option(task.input, "unit")));
   follow(task.key, std::make_shared<RestartTask>(play_, node, promises_, task));
 }

@@ -1,7 +1,8 @@
-// Site: the only member, on the host of the gateway and the nodes. It runs the real engine with the
-// engine's real profile, carries out its tasks, and delivers its alerts.
+// Site: the cluster. It runs the real engine with the engine's real profile, carries out its tasks,
+// and delivers its alerts. Its members share that one engine, and never lose their leader.
 #pragma once
 
+#include <deque>
 #include <memory>
 #include <set>
 #include <string>
@@ -18,12 +19,23 @@ namespace fettle::sim::fleets {
 
 class Site {
  public:
-  Site(Play& play, Nodes& nodes, GatewayProxy& gateway, Promises& promises);
+  Site(Play& play, Nodes& nodes, Promises& promises);
 
+  Proxies gateways();
   /// Each node is healthy and in traffic, or else no repair can be expected.
   [[nodiscard]] bool is_settled() const;
 
  private:
+  struct Member {
+    Member(Site& site, std::size_t index);
+
+    std::string name;
+    GatewayProxy gateway;
+    Prober prober;
+    Watcher watcher;
+  };
+
+  void found_cluster();
   void propose(core::Command command);
   void apply(core::Command command);
   void take(const core::Effect& effect);
@@ -40,7 +52,6 @@ class Site {
 
   Play& play_;
   Nodes& nodes_;
-  GatewayProxy& gateway_;
   Promises& promises_;
   core::Engine engine_;
   std::uint64_t index_ = 0;
@@ -50,8 +61,7 @@ class Site {
   RepairTimes repair_times_{play_, nodes_, engine_};
   std::set<std::string> down_;
   std::set<core::TaskKey> open_tasks_;
-  Prober prober_;
-  Watcher watcher_;
+  std::deque<Member> members_;
 };
 
 }  // namespace fettle::sim::fleets

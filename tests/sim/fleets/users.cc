@@ -110,8 +110,8 @@ class Users::Try final : public gateway::ClientPort {
 };
 
 /// A request is lost until it is served, so also if it or an earlier turn still waits at the end.
-Users::Users(Play& play, Proxy& proxy, Promises& promises)
-    : play_(play), proxy_(proxy), promises_(promises) {
+Users::Users(Play& play, Proxies proxies, Promises& promises)
+    : play_(play), proxies_(std::move(proxies)), promises_(promises) {
   play.tally.requests = play.tally.lost = play.scenario.requests.size();
   for (const Request& request : play.scenario.requests) {
     if (!request.previous) play.clock.at(request.at, [this, &request] { send(request); });
@@ -136,7 +136,7 @@ void Users::send(const Request& request) {
     play_.trace(request_name(request), number > 1 ? "tries again" : to_string(request));
   }
   Try& one = *(open_[request.id] = std::make_unique<Try>(*this, request, number));
-  one.call = proxy_.take(request, one);
+  one.call = proxies_.at(play_.scenario.entry_of(request, play_.clock.now()))->take(request, one);
   if (request.client != Client::Waits) watch_patience(request, number);
 }
 

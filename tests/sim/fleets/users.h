@@ -11,7 +11,7 @@ namespace fettle::sim::fleets {
 
 class Users {
  public:
-  Users(Play& play, Proxy& proxy, Promises& promises);
+  Users(Play& play, Proxies proxies, Promises& promises);
   ~Users();
   Users(const Users&) = delete;
   Users& operator=(const Users&) = delete;
@@ -28,7 +28,7 @@ class Users {
   void count_wait_of_lost(const Request& request);
 
   Play& play_;
-  Proxy& proxy_;
+  Proxies proxies_;
   Promises& promises_;
   std::map<std::uint32_t, std::unique_ptr<Try>> open_;  // by Request::id
   std::size_t done_ = 0;

@@ -31,8 +31,8 @@ gateway::Continuation all_proven() {
 
 }  // namespace
 
-Watcher::Watcher(Play& play, Nodes& nodes, GatewayProxy& gateway, Hooks hooks)
-    : play_(play), gateway_(gateway), hooks_(std::move(hooks)) {
+Watcher::Watcher(Play& play, Nodes& nodes, std::size_t member, GatewayProxy& gateway, Hooks hooks)
+    : play_(play), member_(member), gateway_(gateway), hooks_(std::move(hooks)) {
   if (play.scenario.proven) list_.continuation = all_proven();
   gateway.on_report = [this](const gateway::Report& report) { heard(report); };
   if (!play.scenario.is_ollama()) return;
@@ -117,7 +117,7 @@ void Watcher::poll() {
   divert(look);
   core::DirectorView view = requests_.take(look, {.path = "gateway"}, now, now);
   if (const auto node = offers_.polled(watch_, look, now)) {
-    play_.note("member", "ends the attempts at " + *node);
+    play_.note(play_.label("member", member_), "ends the attempts at " + *node);
     gateway_.carry_out(gateway::EndAttempts{.service = config_.name, .server = *node});
     offers_.finished(*node, "", now);
     poll_at(now);
@@ -169,7 +169,7 @@ void Watcher::send_suspicions() {
   if (!play_.tracing) return;
   std::string line = gateway::to_line(gateway::Order(order));
   std::erase_if(line, [](char c) { return c == '"' || c == '\n'; });
-  if (std::exchange(suspected_, line) != line) play_.trace("judge", line);
+  if (std::exchange(suspected_, line) != line) play_.trace(play_.label("judge", member_), line);
 }
 
 void Watcher::heard(const gateway::Report& report) {

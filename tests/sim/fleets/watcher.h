@@ -1,4 +1,4 @@
-// Watcher: the member's side of the gateway. It gives the gateway its list and suspicions, polls
+// Watcher: a member's side of its gateway. It gives the gateway its list and suspicions, polls
 // it, and feeds the request judge and the outage judge, as daemon/work/director_watcher.cc,
 // diverter.cc and gateway/ do it.
 #pragma once
@@ -26,7 +26,7 @@ class Watcher {
     std::function<void(core::DirectorView)> report;
   };
 
-  Watcher(Play& play, Nodes& nodes, GatewayProxy& gateway, Hooks hooks);
+  Watcher(Play& play, Nodes& nodes, std::size_t member, GatewayProxy& gateway, Hooks hooks);
 
   /// `applied`: the log index that it is as of.
   void watch(core::DirectorWatch watch, Index applied);
@@ -47,6 +47,7 @@ class Watcher {
   void call_probes();
 
   Play& play_;
+  std::size_t member_;
   GatewayProxy& gateway_;
   Hooks hooks_;
   core::DirectorWatch watch_;
