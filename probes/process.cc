@@ -200,7 +200,7 @@ class ProcessProbe final : public Probe {
   }
 
   [[nodiscard]] std::string gpu_in_words() const {
-    if (last_.gpu == GpuUse::Busy) return "busy";
+    if (core::is_own_load(last_.gpu)) return "busy";
     if (last_.gpu == GpuUse::Idle) return "idle";
     return last_.gpu == GpuUse::NoGpu ? "none" : "unknown";
   }

@@ -33,10 +33,12 @@ void add_part_usage(const io::GroupUsage& usage, core::ProcessSample& sum) {
 
 /// Of the devices that are not NVIDIA's. Only details show their load. Without those they count as
 /// idle, which confirms nothing, and has the details read as soon as work waits.
-GpuUse use_of_other_devices(const PartProcesses::State& state) {
-  const GpuUse drm = state.devices.drm;
-  return combined(state.usage.details || drm == GpuUse::NoGpu ? drm : GpuUse::Idle,
-                  state.devices.other_device ? GpuUse::Unknown : GpuUse::NoGpu);
+void add_other_devices(const PartProcesses::State& state, core::GpuUseSum& sum) {
+  const io::OpenDevices& devices = state.devices;
+  const GpuUse drm =
+      state.usage.details || devices.drm == GpuUse::NoGpu ? devices.drm : GpuUse::Idle;
+  devices.drm_in_use ? sum.add(drm) : sum.add_unused(drm);
+  if (devices.other_device) sum.add_unused(GpuUse::Unknown);
 }
 
 }  // namespace
@@ -51,8 +53,9 @@ core::ProcessSample sum_of_parts(const NodeProcesses& processes, const Gpus& gpu
   core::ProcessSample sum{.at = core::kNever,
                           .has_details = true,
                           .io = 0,
-                          .gpu = gpus.use_of(processes.pids(), nvidia),
                           .gpu_neighbour = gpus.rivals_of(processes.pids(), nvidia).contended};
+  core::GpuUseSum gpu;
+  gpu.add(gpus.use_of(processes.pids(), nvidia));
   bool holds_gpu = nvidia;
   for (const auto& part : processes.parts()) {
     const PartProcesses::State& state = part->state();
@@ -64,10 +67,11 @@ core::ProcessSample sum_of_parts(const NodeProcesses& processes, const Gpus& gpu
     sum.io = sum.io && io && readable ? std::optional(*sum.io + *io) : std::nullopt;
     if (usage.pids.empty()) continue;
     add_part_usage(usage, sum);
-    sum.gpu = combined(sum.gpu, use_of_other_devices(state));
+    add_other_devices(state, gpu);
     sum.gpu_neighbour |= state.devices.drm_neighbour;
     holds_gpu |= state.devices.drm != GpuUse::NoGpu;
   }
+  sum.gpu = gpu.total();
   // A proxy that shows the GPUs' load has their device open too, but is small and in no list.
   const bool is_large =
       sum.anonymous_bytes + sum.mapped_bytes >= core::ProcessExit::kServerBytesMin;

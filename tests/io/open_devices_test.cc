@@ -91,6 +91,17 @@ TEST_F(Devices, ANodeIsBusyWhenItsCounterPassesItsHighestValue) {
   }
 }
 
+TEST_F(Devices, ASecondGpuMustWorkOnlyIfTheNodeHasComputedThere) {
+  int first = 0;
+  for (const auto& [second, use] :
+       {std::pair{0, Unknown}, {0, Busy}, {7, Busy}, {7, PartlyBusy}, {8, Busy}}) {
+    worked(10, ++first);
+    open(10, 4, "/dev/dri/renderD998",
+         "drm-client-id:\t1\ndrm-engine-compute:\t" + std::to_string(second) + " ns\n");
+    EXPECT_EQ(read().drm, use) << first;
+  }
+}
+
 TEST_F(Devices, CyclesAreWorkAndTheClockIsNot) {
   for (const int pid : {10, 20}) client(pid, "drm-cycles-ccs: 5\ndrm-total-cycles-ccs: 100\n");
   read();
@@ -127,14 +138,12 @@ TEST_F(Devices, ALoadThatNoCounterExplainsMayBeTheNodes) {
 TEST_F(Devices, RocmIsIdleOnlyWhileTheWholeGpuRests) {
   open(10, 4, "/dev/kfd");
   worked(10, 5);
-  place("sys/class/kfd/kfd/proc/10/pasid");
   EXPECT_TRUE(read().other_device);
-  for (const auto& [load, use] : {std::pair{"0\n", Idle}, {"2\n", Unattributed}, {"99\n", Busy}}) {
+  for (const auto& [load, use] :
+       {std::pair{"0\n", Idle}, {"2\n", Unattributed}, {"100\n", Unattributed}}) {
     gpu("gpu_busy_percent", load);
     EXPECT_EQ(read().drm, use) << load;
   }
-  place("sys/class/kfd/kfd/proc/20/pasid");
-  EXPECT_EQ(read().drm, Unattributed);
   gpu("power/runtime_status", "suspended\n");
   EXPECT_EQ(read().drm, Idle);
 }

@@ -160,17 +160,18 @@ bool is_on_some_gpu(const GpuInventory& inventory, const std::vector<std::int32_
 GpuUse gpu_use_of(const GpuInventory& inventory, const std::vector<std::int32_t>& pids,
                   bool holds_device, Duration now) {
   const bool listed = is_on_some_gpu(inventory, pids);
-  GpuUse use = inventory.is_complete() ? GpuUse::NoGpu : GpuUse::Unknown;
+  GpuUseSum sum;
+  if (!inventory.is_complete()) sum.add_unused(GpuUse::Unknown);
   for (const KnownGpu& gpu : inventory.gpus()) {
     if (!gpu.index || is_lost(gpu)) continue;
     const bool may_use = listed ? has_any_of(gpu, pids) || !gpu.last.processes : holds_device;
-    if (!is_fresh(gpu, now)) {
-      use = combined(use, GpuUse::Unknown);
-    } else if (may_use) {
-      use = combined(use, GpuAttribution(gpu, pids, now).use());
+    if (may_use) {
+      sum.add(is_fresh(gpu, now) ? GpuAttribution(gpu, pids, now).use() : GpuUse::Unknown);
+    } else if (!is_fresh(gpu, now)) {
+      sum.add_unused(GpuUse::Unknown);
     }
   }
-  return use == GpuUse::NoGpu && holds_device ? GpuUse::Unknown : use;
+  return sum.total() == GpuUse::NoGpu && holds_device ? GpuUse::Unknown : sum.total();
 }
 
 GpuRivals gpu_rivals_of(const GpuInventory& inventory, const std::vector<std::int32_t>& pids,

@@ -16,7 +16,8 @@ std::string_view to_string(ActivitySign sign) {
       {"its memory has grown", "it has read or written data", "it has run a compiler",
        "its CPU works", "its CPU rests", "its GPU works", "its GPU rests",
        "its GPU's load is unreadable", "its GPU's load has no known owner",
-       "a neighbour uses its GPU", "it has waited for a CPU", "it hung before its restart"});
+       "a neighbour uses its GPU", "it has waited for a CPU", "it hung before its restart",
+       "only some of its GPUs work"});
   static_assert(kClauses.size() == static_cast<std::size_t>(enum_last(ActivitySign{})) + 1);
   return kClauses.at(static_cast<std::size_t>(sign));
 }

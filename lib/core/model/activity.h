@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/model/gates.h"
 #include "core/model/hang_limits.h"
 
 namespace fettle::core {
@@ -36,9 +37,10 @@ enum class ActivitySign : std::uint8_t {
   GpuUnattributed,
   GpuNeighbour,
   CpuNeighbour,
-  StoodBefore
+  StoodBefore,
+  SomeGpusWork  // from kGateSomeGpusWork on
 };
-constexpr ActivitySign enum_last(ActivitySign /*any*/) { return ActivitySign::StoodBefore; }
+constexpr ActivitySign enum_last(ActivitySign /*any*/) { return ActivitySign::SomeGpusWork; }
 
 struct ActivityReport {
   Activity is = Activity::None;
@@ -53,6 +55,14 @@ struct ActivityReport {
 
 template <typename Archive>
 void fields(Archive& archive, ActivityReport& report) {
+  if constexpr (!Archive::kReading) {
+    if (archive.level < kGateSomeGpusWork && report.signs.contains(ActivitySign::SomeGpusWork)) {
+      std::set<ActivitySign> known = report.signs;
+      known.erase(ActivitySign::SomeGpusWork);
+      known.insert(ActivitySign::GpuWorks);
+      return archive(report.is, known, report.works, report.limit);
+    }
+  }
   archive(report.is, report.signs, report.works, report.limit);
 }
 

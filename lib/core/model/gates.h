@@ -154,5 +154,7 @@ inline constexpr std::uint32_t kGateScriptsInStarts = 6;
 inline constexpr std::uint32_t kGateAnyServer = 6;
 
 // Level 7: it has no release yet.
+/// A node's activity can say that only some of its GPUs work (model/activity.h).
+inline constexpr std::uint32_t kGateSomeGpusWork = 7;
 
 }  // namespace fettle::core

@@ -8,8 +8,9 @@ namespace fettle::core {
 
 enum class GpuUse : std::uint8_t {
   NoGpu,         // no GPU lists them, and they have none open
-  Busy,          // they have worked on a GPU in the last seconds
-  Idle,          // they have not, whatever other programs do
+  Busy,          // they have worked on each of their GPUs in the last seconds
+  PartlyBusy,    // only on some, as when one rank compiles and the others spin in a collective
+  Idle,          // on none, whatever other programs do
   Unknown,       // the load cannot be read: NVML hangs or is released, or MIG is on
   Unattributed,  // a GPU that they use, or may use, has a load whose owner is unknown
 };
@@ -17,13 +18,35 @@ enum class GpuUse : std::uint8_t {
 /// A desktop's load stays below this.
 inline constexpr std::uint32_t kGpuComputesFromPercent = 20;
 
-/// The use of two GPUs, or of two groups of processes, together.
-constexpr GpuUse combined(GpuUse one, GpuUse other) {
-  using enum GpuUse;
-  for (const GpuUse use : {Busy, Unattributed, Unknown, Idle}) {
-    if (one == use || other == use) return use;
+/// A load is known to be theirs.
+constexpr bool is_own_load(GpuUse use) { return use == GpuUse::Busy || use == GpuUse::PartlyBusy; }
+
+/// The use of several GPUs, or of several groups of processes, together.
+class GpuUseSum {
+ public:
+  /// Of a GPU on which they compute.
+  constexpr void add(GpuUse use) {
+    add_unused(use);
+    if (use != GpuUse::Busy && use != GpuUse::NoGpu) all_work_ = false;
   }
-  return NoGpu;
-}
+
+  /// Of a device on which they are not known to compute. It need not work for the sum to be Busy.
+  constexpr void add_unused(GpuUse use) {
+    using enum GpuUse;
+    for (const GpuUse first : {PartlyBusy, Busy, Unattributed, Unknown, Idle}) {
+      if (sum_ != first && use != first) continue;
+      sum_ = first;
+      return;
+    }
+  }
+
+  [[nodiscard]] constexpr GpuUse total() const {
+    return sum_ == GpuUse::Busy && !all_work_ ? GpuUse::PartlyBusy : sum_;
+  }
+
+ private:
+  GpuUse sum_ = GpuUse::NoGpu;
+  bool all_work_ = true;
+};
 
 }  // namespace fettle::core

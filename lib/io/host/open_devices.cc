@@ -183,16 +183,19 @@ class DeviceReader::State {
     read_neighbours(pids);
 
     OpenDevices result{.nvidia = own.nvidia, .other_device = own.other};
+    core::GpuUseSum drm;
     for (const auto& [folder, device] : devices_) {
       if (device.nvidia) {
         result.nvidia = true;
-      } else if (const auto use = use_of(folder, device, pids)) {
-        result.drm = core::combined(result.drm, *use);
+      } else if (const auto use = use_of(folder, device)) {
+        is_in_use(folder) ? drm.add(*use) : drm.add_unused(*use);
+        result.drm_in_use |= is_in_use(folder);
       } else {
         result.other_device = true;
       }
       if (device.others_percent >= core::kGpuComputesFromPercent) result.drm_neighbour = true;
     }
+    result.drm = drm.total();
     // ROCm also opens each of its GPUs in /dev/dri.
     if (rocm_ && result.drm == core::GpuUse::NoGpu) result.other_device = true;
     return result;
@@ -258,29 +261,19 @@ class DeviceReader::State {
     }
   }
 
-  [[nodiscard]] bool is_alone_on_rocm(const std::vector<pid_t>& pids) const {
-    const auto users = numbered_entries(root_ + "/sys/class/kfd/kfd/proc");
-    const auto is_own = [&](pid_t pid) { return std::ranges::count(pids, pid) > 0; };
-    return users && !users->empty() && std::ranges::all_of(*users, is_own);
-  }
-
   /// Nothing: the device's load cannot be read.
   [[nodiscard]] std::optional<core::GpuUse> use_of(const std::string& folder,
-                                                   const DrmDevice& device,
-                                                   const std::vector<pid_t>& pids) const {
+                                                   const DrmDevice& device) const {
     using enum core::GpuUse;
     if (device.advanced) return Busy;
     if (device.suspended) return Idle;
-    // Only amdgpu has this file. It includes ROCm's work, which the counters do not.
+    // Only amdgpu has this file. It includes ROCm's work, which the counters do not. It proves no
+    // work, since some GPUs show 100% whenever a model is loaded.
     const auto total = number_at_start(device_text(folder + "/gpu_busy_percent"));
     if (total == 0) return Idle;
-    const bool unexplained = total >= device.others_percent + core::kGpuComputesFromPercent;
-    if (rocm_ || !device.counted) {
-      if (!total) return std::nullopt;
-      return rocm_ && unexplained && is_alone_on_rocm(pids) ? Busy : Unattributed;
-    }
+    if (rocm_ || !device.counted) return total ? std::optional(Unattributed) : std::nullopt;
     if (device.is_new) return Unknown;
-    return unexplained ? Unattributed : Idle;
+    return total >= device.others_percent + core::kGpuComputesFromPercent ? Unattributed : Idle;
   }
 
   std::string root_;

@@ -19,6 +19,7 @@ struct OpenDevices {
   bool other_device = false;
   /// Since the previous reading. Unknown: a device's counters were read for the first time.
   core::GpuUse drm = core::GpuUse::NoGpu;
+  bool drm_in_use = false;     // they compute on one of those, and do not only have it open
   bool drm_neighbour = false;  // another program is known to compute on a DRM device that they use
 };
 

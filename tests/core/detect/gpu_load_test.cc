@@ -122,6 +122,23 @@ TEST_F(GpuLoads, AnotherGpuConcernsOnlyANodeThatIsNotListed) {
   EXPECT_EQ(gpu_use_of(inventory_, {11}, holds_, now_), Unattributed);
 }
 
+TEST_F(GpuLoads, ANodeIsBusyOnlyIfEachOfItsGpusWorks) {
+  const auto beside = [this](std::vector<GpuProcess> processes, std::optional<std::uint32_t> load) {
+    run(96);
+    inventory_.read(
+        {.index = 1, .pci = "0000:02:00", .processes = std::move(processes), .utilization = load},
+        now_);
+    return use();
+  };
+  list({kNode});
+  EXPECT_EQ(beside({kNode}, 96), Busy);
+  EXPECT_EQ(beside({kNode}, 0), PartlyBusy);
+  EXPECT_EQ(beside({kNode}, std::nullopt), PartlyBusy);
+  EXPECT_EQ(beside({kNode, kNeighbour}, 96), PartlyBusy) << "that load may be the neighbour's";
+  EXPECT_EQ(beside({kNeighbour}, 0), Busy) << "that GPU is not the node's";
+  EXPECT_EQ(run(96), Busy) << "also if it is no longer read";
+}
+
 TEST_F(GpuLoads, OnlyTheMemoryOfOthersMakesAGpuShared) {
   for (const bool has_total : {true, false}) {
     if (!has_total) gpu_.memory_used = gpu_.memory_total = std::nullopt;

@@ -22,6 +22,8 @@ std::optional<ActivitySign> sign_of(GpuUse gpu) {
   switch (gpu) {
     case GpuUse::Busy:
       return ActivitySign::GpuWorks;
+    case GpuUse::PartlyBusy:
+      return ActivitySign::SomeGpusWork;
     case GpuUse::Idle:
       return ActivitySign::GpuRests;
     case GpuUse::Unknown:

@@ -143,7 +143,7 @@ void NodeActivity::follow_host(const ProcessSample& sample, const ProcessSample&
   using enum ActivitySign;
   const bool computes =
       life_.usage.cores() >= UsageMeter::kBusyCores && (life_.has_rested || sample.requests_run);
-  seen_busy_ |= before.port_open && (computes || sample.gpu == GpuUse::Busy);
+  seen_busy_ |= before.port_open && (computes || is_own_load(sample.gpu));
   if (sample.gpu_neighbour) gpu_doubts_[GpuNeighbour] = sample.at;
   if (sample.gpu == GpuUse::Unattributed) gpu_doubts_[GpuUnattributed] = sample.at;
   if (sample.gpu == GpuUse::Busy) gpu_doubts_.erase(GpuUnattributed);
@@ -303,6 +303,7 @@ HangLimit NodeActivity::busy_row() const {
   const GpuUse gpu = last().gpu;
   if (gpu == GpuUse::Unknown || (gpu == GpuUse::Idle && !life_.usage.cpu_rests()))
     return HangLimit::Computing;
+  if (gpu == GpuUse::PartlyBusy && !last().gpu_neighbour) return HangLimit::Computing;
   const bool shared = gpu == GpuUse::Unattributed || (gpu != GpuUse::NoGpu && last().gpu_neighbour);
   return shared ? HangLimit::SharedGpu : HangLimit::Steps;
 }

@@ -43,7 +43,7 @@ void UsageMeter::take(const ProcessSample& sample, bool is_hung, double idle_cor
   const double left_out = still_waits ? kLeftOutMax : std::min(sample.core_wait, kLeftOutMax);
   had_cpu_for_ = follows ? passed - in_duration(seconds_in(passed) * left_out) : Duration{0};
 
-  if (sample.gpu == GpuUse::Busy || sample.gpu == GpuUse::Unattributed) gpu_used_ = sample.at;
+  if (is_own_load(sample.gpu) || sample.gpu == GpuUse::Unattributed) gpu_used_ = sample.at;
   if (!follows || sample.stopped_cpu != last_.stopped_cpu)
     stopped_since_ = sample.stopped_cpu ? sample.at : kNever;
   if (follows) follow_preparation(sample);
@@ -91,7 +91,7 @@ void UsageMeter::follow_preparation(const ProcessSample& sample) {
   const std::uint64_t growth = own_growth(sample);
   const bool rests = sample.at - rests_since_ >= kIdleFor;
   if (!rests) earn(MemoryGrew, growth, sample.at);
-  // A compiler needs the CPU, and leaves the GPU alone. NVML shows a load for some seconds longer.
+  // A compiler needs the CPU, and leaves a GPU alone. NVML shows a load for some seconds longer.
   constexpr Duration kGpuLag = std::chrono::seconds(5);
   if (rests || (sample.gpu == GpuUse::Busy && sample.at - prepared_at_ >= kGpuLag))
     earned_.erase(MemoryGrew);

@@ -1,6 +1,7 @@
 // What a node's host reads from its processes: when they hang, and when they work.
 #include <gtest/gtest.h>
 
+#include "base/bytes.h"
 #include "tests/core/detect/requests/activity_rig.h"
 
 namespace fettle::core::activity_test {
@@ -74,6 +75,7 @@ TEST(IdleNode, AnyUseOrAnyDoubtIsNoProof) {
   const std::vector<Change> changes{[](ProcessSample& s) { s.cpu += milliseconds(9); },
                                     [](ProcessSample& s) { s.cpu -= milliseconds(9); },
                                     [](ProcessSample& s) { s.gpu = GpuUse::Busy; },
+                                    [](ProcessSample& s) { s.gpu = GpuUse::PartlyBusy; },
                                     [](ProcessSample& s) { s.gpu = GpuUse::Unknown; },
                                     [](ProcessSample& s) { s.gpu = GpuUse::Unattributed; },
                                     [](ProcessSample& s) { s.has_details = false; },
@@ -220,6 +222,18 @@ TEST(BusyNode, ItsGpuChoosesTheLimit) {
   EXPECT_EQ(shared.reading<std::string>(kSpinLimit), "100s, because a neighbour uses its GPU");
 }
 
+TEST(BusyNode, RanksMayWaitOnTheirGpusForOneThatCompiles) {
+  Engine engine;
+  EXPECT_EQ(engine.stands(GpuUse::PartlyBusy).run(700, kBusy), 120);
+  const ActivityReport report = engine.rule.report();
+  EXPECT_EQ(to_string(report), "computing: its CPU works, only some of its GPUs work");
+  const auto at_level = [&](std::uint32_t level) {
+    return decode<ActivityReport>(encode(report, level), level).value();
+  };
+  EXPECT_EQ(at_level(kGateSomeGpusWork), report);
+  EXPECT_EQ(to_string(at_level(kGateSomeGpusWork - 1)), "computing: its CPU works, its GPU works");
+}
+
 TEST(BusyNode, TheStepAfterACompilationHasWhatIsLeft) {
   Engine engine;
   EXPECT_EQ(engine.stands(GpuUse::Idle).run(60, kBusy), 0);
@@ -292,6 +306,8 @@ TEST(PreparingNode, ABurstJustBeforeTheStandstillCountsUnlessTheGpuOrATokenRefut
   };
   EXPECT_EQ(after_burst(GpuUse::NoGpu, false), 281);
   EXPECT_EQ(after_burst(GpuUse::Busy, false), 43);
+  EXPECT_EQ(after_burst(GpuUse::PartlyBusy, false), 361);
+  EXPECT_EQ(after_burst(GpuUse::Unattributed, false), 341);
   EXPECT_EQ(after_burst(GpuUse::NoGpu, true), 40);
 }
 
