@@ -93,6 +93,10 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
       server.models = read->second;
     }
     if (!fits_its_share(*this, server.models)) server.models.clear();
+    if (const auto read = remote_models.find(server.name); read != remote_models.end()) {
+      server.remote_models = read->second;
+    }
+    if (server.models.empty()) server.remote_models.clear();  // a part of them, so bounded alike
     const auto seen = served.find(name);
     if (seen != served.end()) {
       server.version = declared + gateway::kServedMark + seen->second;

@@ -33,6 +33,7 @@ struct ServiceList {
   std::map<std::string, std::string> served;
   /// As in ServerConfig. For a server that is not here, the gateway's own stay.
   ModelsByServer models;
+  ModelsByServer remote_models;
   ModelsByServer loaded;  // as in gateway::Suspicions
   bool proof_ended = false;
   /// Nothing: the gateway's own stays.

@@ -1,5 +1,7 @@
 #include "directors/gateway/status_reader.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "directors/request_lines.h"
 
@@ -9,9 +11,12 @@ namespace {
 using gateway::AttemptEnd;
 
 core::ServerCounts counts_of_attempts(const gateway::ServerStatus& server) {
-  const auto count = [&](AttemptEnd end) -> std::uint64_t {
-    const auto found = server.ended.find(std::string(name_of(end)));
-    return found == server.ended.end() ? 0 : found->second;
+  const auto count = [&](AttemptEnd end) {
+    const auto in = [end](const std::map<std::string, std::uint64_t>& counts) -> std::uint64_t {
+      const auto found = counts.find(std::string(name_of(end)));
+      return found == counts.end() ? 0 : found->second;
+    };
+    return in(server.ended) - std::min(in(server.ended), in(server.ended_remote));
   };
   const std::uint64_t cut = count(AttemptEnd::Cut);
   return {.not_connected = count(AttemptEnd::NotConnected),
@@ -72,6 +77,7 @@ core::RequestsLook look_of_attempts(const std::vector<gateway::RunningAttempt>& 
 }
 
 core::Ending ending_of_attempt(const gateway::AttemptReport& report) {
+  if (report.remote) return core::Ending::NoWord;
   switch (report.end) {
     case AttemptEnd::Whole:
     case AttemptEnd::Refused:
@@ -170,7 +176,7 @@ core::EndedRequest ended_request_of(const gateway::AttemptReport& report, std::u
   request.killed = report.end == AttemptEnd::Dropped;
   request.origin.reached = report.end != AttemptEnd::NotConnected;
   request.is_attempt = true;
-  request.overtaken = report.end == AttemptEnd::Overtaken;
+  request.overtaken = report.end == AttemptEnd::Overtaken && !report.remote;
   request.request_bytes = report.origin.bytes;
   request.first_token = report.first_token;
   request.due = report.due;
@@ -181,18 +187,19 @@ core::EndedRequest ended_request_of(const gateway::AttemptReport& report, std::u
   return request;
 }
 
-core::RescuedRequest rescued_request_of(const gateway::RescueReport& report) {
-  return {.server = report.server,
-          .result = rescue_of(report.result),
-          .had_begun = report.had_begun,
-          .pause = report.pause,
-          .origin = request_from(report.origin, 0).origin,
-          .speaks = report.inference,
-          .model = report.model,
-          .identity = report.identity,
-          .took = report.took,
-          .status = report.status,
-          .error = printable(report.error)};
+std::optional<core::RescuedRequest> rescued_request_of(const gateway::RescueReport& report) {
+  if (report.remote) return std::nullopt;
+  return core::RescuedRequest{.server = report.server,
+                              .result = rescue_of(report.result),
+                              .had_begun = report.had_begun,
+                              .pause = report.pause,
+                              .origin = request_from(report.origin, 0).origin,
+                              .speaks = report.inference,
+                              .model = report.model,
+                              .identity = report.identity,
+                              .took = report.took,
+                              .status = report.status,
+                              .error = printable(report.error)};
 }
 
 }  // namespace fettle::directors

@@ -12,6 +12,7 @@ namespace fettle::directors {
 /// Of a reply to a Survey. Without a status it has no servers.
 Survey survey_of(const gateway::Reply& reply);
 core::EndedRequest ended_request_of(const gateway::AttemptReport& report, std::uint64_t salt);
-core::RescuedRequest rescued_request_of(const gateway::RescueReport& report);
+/// Nothing for a request that was lost at another host, to which its node had relayed it.
+std::optional<core::RescuedRequest> rescued_request_of(const gateway::RescueReport& report);
 
 }  // namespace fettle::directors

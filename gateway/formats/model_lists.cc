@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/text.h"
 #include "gateway/formats/json_spans.h"
 
 namespace fettle::gateway {
@@ -72,6 +73,16 @@ std::string plain_model_list(const std::vector<std::string>& names, std::string_
                              spans::quote(name), spans::quote(owner));
   }
   return spans::filled(R"({"object":"list","data":[$]})", entries);
+}
+
+/// As parseSourceSuffix in Ollama's internal/modelref. A colon before a slash is a registry's port.
+bool has_ollama_cloud_tag(std::string_view model) {
+  constexpr std::string_view kBlanks = " \t\r\n";
+  const std::size_t colon = model.rfind(':');
+  if (colon == std::string_view::npos) return false;
+  std::string tag = lower_case(std::string(model.substr(colon + 1)));
+  tag.erase(tag.find_last_not_of(kBlanks) + 1).erase(0, tag.find_first_not_of(kBlanks));
+  return tag == "cloud" || (tag.ends_with("-cloud") && !tag.contains('/'));
 }
 
 }  // namespace fettle::gateway

@@ -1,4 +1,4 @@
-// Merges the lists of models of several servers, each entry byte for byte. Pure.
+// Lists and names of models. The lists of several servers are merged byte for byte. Pure.
 #pragma once
 
 #include <string>
@@ -16,5 +16,9 @@ std::string merged_model_lists(const std::vector<std::string_view>& lists);
 
 /// A list in OpenAI's form, with only the fields that its SDKs require.
 std::string plain_model_list(const std::vector<std::string>& names, std::string_view owner);
+
+/// Ollama relays such a model to its cloud, also if it does not list it: `big:cloud`,
+/// `big:120b-cloud`. At another engine the name means nothing.
+bool has_ollama_cloud_tag(std::string_view model);
 
 }  // namespace fettle::gateway

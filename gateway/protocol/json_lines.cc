@@ -53,6 +53,7 @@ void each(Is<TlsConfig> auto& v, auto&& f) {
 void each(Is<ServerConfig> auto& v, auto&& f) {
   f("name", v.name), f("host", v.host), f("port", v.port), f("tls", v.tls);
   f("version", v.version), f("starts_as", v.starts_as), f("models", v.models);
+  f("remote_models", v.remote_models);
 }
 void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("name", v.name), f("listen", v.listen), f("models", v.models);
@@ -106,7 +107,7 @@ void each(Is<Follow> auto& v, auto&& f) { f("older", v.older), f("pid", v.pid); 
 void each(Is<ServerStatus> auto& v, auto&& f) {
   f("name", v.name), f("admin", v.admin), f("weight", v.weight);
   f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);
-  f("traffic", v.traffic);
+  f("traffic", v.traffic), f("ended_remote", v.ended_remote);
 }
 void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("id", v.id), f("server", v.server), f("inference", v.inference);
@@ -136,13 +137,13 @@ void each(Is<AttemptReport> auto& v, auto&& f) {
   f("inference", v.inference), f("status", v.status), f("streamed", v.streamed);
   f("took_us", v.took), f("first_token_us", v.first_token), f("progress", v.progress);
   f("due", v.due), f("model", v.model), f("looks_wrong", v.looks_wrong), f("tokens", v.tokens);
-  f("text", v.text);
+  f("text", v.text), f("remote", v.remote);
 }
 void each(Is<RescueReport> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), each(v.origin, f), f("result", v.result);
   f("had_begun", v.had_begun), f("pause_us", v.pause);
   f("inference", v.inference), f("model", v.model), f("identity", v.identity);
-  f("took_us", v.took), f("status", v.status), f("error", v.error);
+  f("took_us", v.took), f("status", v.status), f("error", v.error), f("remote", v.remote);
 }
 
 // These two are only written, and are public.

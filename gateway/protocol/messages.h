@@ -53,6 +53,7 @@ struct ServerConfig {
   Admin starts_as = Admin::Ready;  // only for a server that the gateway does not know yet
   /// The models, aliases and adapters that it lists, sorted. Empty: they are not known.
   std::vector<std::string> models;
+  std::vector<std::string> remote_models;  // those that it relays to another host, in lower case
   friend bool operator==(const ServerConfig&, const ServerConfig&) = default;
 };
 
@@ -203,6 +204,7 @@ struct ServerStatus {
   std::uint64_t running = 0;  // attempts
   std::map<std::string, std::uint64_t> ended;  // attempts since the start, by name_of(AttemptEnd)
   std::optional<ServerTraffic> traffic;
+  std::map<std::string, std::uint64_t> ended_remote;  // of `ended`: see AttemptReport::remote
 };
 
 struct RunningAttempt {
@@ -283,6 +285,9 @@ struct AttemptReport {
   bool looks_wrong = false;  // its text ended in a loop, or its stream had none
   std::uint64_t tokens = 0;  // of a response that is no stream, by the engine; 0: not known
   core::TextKind text = core::TextKind::Unknown;
+  /// The server only relayed it to another host, so its end says nothing about the server. Such an
+  /// attempt is never `inference`.
+  bool remote = false;
 };
 
 enum class Saved : std::uint8_t {
@@ -322,6 +327,7 @@ struct RescueReport {
   Duration took{0};
   std::uint16_t status = 0;  // of the newest error of a server; 0: there was none
   std::string error;         // its message, printable and short
+  bool remote = false;       // its last attempt was, and it did not wait in vain for a server
 };
 
 using Report = std::variant<AttemptReport, RescueReport>;

@@ -127,6 +127,8 @@ void Attempt::count_end(AttemptEnd how) {
   if (job_) server->work.end(*job_, how == AttemptEnd::Whole, outside_.now());
   if (is_work_ && framing) --server->streams;
   ++server->ended.at(static_cast<std::size_t>(how));
+  if (how == AttemptEnd::NotConnected) report_.remote = false;
+  if (report_.remote) ++server->ended_remote[std::string(name_of(how))];
   report_.end = how;
   // A full engine may say so in an event.
   report_.status = framing && how == AttemptEnd::Refused ? status::kUnavailable : response.status;

@@ -417,7 +417,8 @@ static std::string without_echo(std::string message, const Request& request) {
 }
 
 void Exchange::describe_loss(RescueReport& report) {
-  report.inference = request_.route.is == Route::Is::Inference;
+  report.remote = race_.is_remote() && std::get<Lost>(report.result) != Lost::NoServer;
+  report.inference = request_.route.is == Route::Is::Inference && !report.remote;
   report.model = stable_hash(request_.facts.model);
   report.took = service_.outside().now() - began_;
   // A hash takes time, and no node has seen a request that was never sent.

@@ -136,12 +136,15 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
   const bool is_copy = has_live();
   if (!is_copy) note_reader(*choice.server);
   const bool may_load = !choice.server->has_loaded(model(), outside.now());
+  const bool is_inference = request_.route.is == Route::Is::Inference;
+  is_remote_ = is_inference && choice.server->serves_remotely(model(), service_.config()->engine);
   const AttemptReport report{
       .service = service_.config()->name,
       .origin = origin,
-      .inference = request_.route.is == Route::Is::Inference,
+      .inference = is_inference && !is_remote_,
       .due = may_load ? std::min(request_.facts.due, TokensDue::AfterFirst) : request_.facts.due,
-      .model = stable_hash(request_.facts.model)};
+      .model = stable_hash(request_.facts.model),
+      .remote = is_remote_};
   const auto plan = Estimate(service_.pool.servers, demand_, outside.now()).plan_at(*choice.server);
   Attempt& attempt = *attempts_.emplace_back(std::make_unique<Attempt>(
       exchange, choice.server, service_.next_attempt_id(), report, plan, outside));

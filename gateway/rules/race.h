@@ -52,6 +52,8 @@ class Race {
   [[nodiscard]] std::string_view model() const { return demand_.model; }
   [[nodiscard]] bool has_live() const;
   [[nodiscard]] bool was_sent() const { return sent_; }
+  /// Of its newest attempt: see AttemptReport::remote.
+  [[nodiscard]] bool is_remote() const { return is_remote_; }
   /// A server may have worked on an attempt that is gone.
   [[nodiscard]] bool has_lost_work() const { return ran_ > 0; }
   [[nodiscard]] std::size_t runs() const;
@@ -117,6 +119,7 @@ class Race {
   std::optional<Time> waits_since_;
   std::optional<Time> paced_since_;
   bool tried_for_room_ = false;
+  bool is_remote_ = false;
 };
 
 }  // namespace fettle::gateway

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
+#include "gateway/formats/model_lists.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/attempt.h"
 #include "gateway/rules/bounds.h"
@@ -50,6 +52,12 @@ bool Server::has_loaded(std::string_view model, Time now) const {
 
 bool Server::lacks(std::string_view model) const {
   return !config.models.empty() && !lists_model(config.models, model);
+}
+
+bool Server::serves_remotely(std::string_view model, std::string_view engine) const {
+  if (engine == "ollama" && has_ollama_cloud_tag(model)) return true;
+  return !config.remote_models.empty() &&
+         lists_model(config.remote_models, lower_case(std::string(model)));
 }
 
 /// When a new request gets its turn. fettled's list may not show yet what the newest one loads.
@@ -248,7 +256,8 @@ ServerStatus Server::status() const {
                       .admin = admin,
                       .weight = weight,
                       .check_fails = config.host.empty() ? "it has no address" : check_fails_,
-                      .running = running.size()};
+                      .running = running.size(),
+                      .ended_remote = ended_remote};
   for (std::size_t i = 0; i < ended.size(); ++i) {
     status.ended.emplace(name_of(static_cast<AttemptEnd>(i)), ended.at(i));
   }

@@ -89,6 +89,8 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool keeps_waiting(const Attempt& attempt) const;
   /// Its list is known, and has no such name.
   [[nodiscard]] bool lacks(std::string_view model) const;
+  /// It only relays requests for this model to another host. `engine` is that of its service.
+  [[nodiscard]] bool serves_remotely(std::string_view model, std::string_view engine) const;
   /// These two are both false where it is not known.
   [[nodiscard]] bool has_loaded(std::string_view model, Time now) const;
   [[nodiscard]] bool must_load(std::string_view model) const;
@@ -153,6 +155,7 @@ class Server final : public ServerEvents {
   std::uint64_t inferences_begun = 0;
   std::uint64_t inferences_ended = 0;
   std::array<std::uint64_t, kAttemptEnds> ended{};
+  std::map<std::string, std::uint64_t> ended_remote;  // as in ServerStatus
   ServerTraffic traffic;
 
  private:

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "gateway/formats/model_lists.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
 
@@ -142,6 +143,8 @@ void ModelChooser::none_listed() {
 /// operator may have updated one node.
 std::optional<std::string> ModelChooser::missing_model(const ModelList& list) {
   const auto detail = [&] { return "it serves " + printable(few(list.ids())); };
+  if (list.server == Server::Ollama && gateway::has_ollama_cloud_tag(declared_))
+    return std::nullopt;  // it need not be pulled
   if (!declared_.empty()) {
     return list.find(declared_) == nullptr ? std::optional(detail()) : std::nullopt;
   }
@@ -239,6 +242,9 @@ void ModelChooser::load_at_router(const ModelList& list) {
 }
 
 void ModelChooser::at_ollama(ModelList list) {
+  std::ranges::stable_partition(list.models, [](const ListedModel& model) {
+    return !gateway::has_ollama_cloud_tag(model.id);  // name_in() takes the first
+  });
   const auto told = [this, list = std::move(list)](const io::HttpAnswer& answer) {
     if (answer.status == kListed && parse_running_models(answer.body)) {
       return ollama_.choose(list, answer, canary_, chosen_);

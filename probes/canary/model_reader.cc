@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/text.h"
 #include "probes/canary/ollama_status.h"
 
@@ -30,14 +31,14 @@ NodeModels models_in(const ModelList& list) {
 }
 
 ModelReader::ModelReader(const Target& target, ProbeContext& context,
-                         std::optional<NodeModels> ollama, Done done)
-    : asker_(target, context) {
+                         std::optional<NodeModels> before, bool only_loaded, Done done)
+    : before_(std::move(before)), asker_(target, context) {
   asker_.connection().set_body_max(kResponseBytesMax);
   asker_.connection().set_keep(false);  // an idle connection takes one of llama.cpp's threads
   asker_.begin(
       kTimeout, [this, done = std::move(done)](const Look& /*look*/) { done(std::move(result_)); },
-      [this, ollama = std::move(ollama)] {
-        if (ollama) return ask_loaded(*ollama);
+      [this, only_loaded] {
+        if (only_loaded && before_) return ask_loaded(*before_);
         asker_.ask({.path = "/v1/models"}, [this](const auto& response) { listed(response); });
       });
 }
@@ -50,7 +51,23 @@ void ModelReader::listed(const io::HttpAnswer& response) {
                        "status " + std::to_string(response.status)));
   }
   if (list->server == Server::LmStudio) return ask_lm_studio(*list);
-  list->server == Server::Ollama ? ask_loaded(models_in(*list)) : finish(models_in(*list));
+  if (list->server != Server::Ollama) return finish(models_in(*list));
+  ask_remote(models_in(*list), stable_hash(response.body));
+}
+
+/// Only Ollama's own list shows a remote host. It is read anew when a model has changed.
+void ModelReader::ask_remote(NodeModels models, std::uint64_t list_hash) {
+  if (before_ && before_->remote_of == list_hash) return ask_loaded(*before_);
+  asker_.ask({.path = "/api/tags"},
+             [this, listed = std::move(models), list_hash](const io::HttpAnswer& response) {
+               constexpr int kFirstServerError = 500;
+               NodeModels all = listed;
+               if (response.status < kFirstServerError) all.remote_of = list_hash;
+               for (const std::string& name : parse_remote_models(response.body)) {
+                 if (all.names.contains(name)) all.remote.insert(lower_case(name));
+               }
+               ask_loaded(std::move(all));
+             });
 }
 
 void ModelReader::ask_loaded(NodeModels models) {
@@ -60,11 +77,12 @@ void ModelReader::ask_loaded(NodeModels models) {
                const auto running = parse_running_models(response.body);
                if (!running) return finish(listed);
                is_ollama_ = true;
-               std::set<std::string> loaded;
+               NodeModels all = listed;
+               all.loaded.emplace();
                for (const RunningModel& model : *running) {
-                 if (listed.names.contains(model.name)) loaded.insert(model.name);
+                 if (all.names.contains(model.name)) all.loaded->insert(model.name);
                }
-               finish(NodeModels{.names = listed.names, .loaded = std::move(loaded)});
+               finish(std::move(all));
              });
 }
 

@@ -2,6 +2,7 @@
 // load and wake nothing. Destroying it ends a request silently.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <set>
@@ -18,6 +19,8 @@ struct NodeModels {
   std::optional<std::set<std::string>> loaded;
   /// Of a llama.cpp with one model, which serves any name: that model's ID without its folder.
   std::string file;
+  std::set<std::string> remote;  // of `names`, in lower case: Ollama relays them to another host
+  std::uint64_t remote_of = 0;   // a hash of the list for which `remote` was read
 };
 /// Ollama's list does not show what is loaded.
 NodeModels models_in(const ModelList& list);
@@ -29,19 +32,21 @@ class ModelReader {
   /// Unreachable: no response came, or a 5xx. NotFound: it shows no list.
   using Done = std::function<void(Result<NodeModels>)>;
 
-  /// With `ollama`, only what is loaded is read anew. `done` is called once, never from within, and
-  /// must not destroy this.
-  ModelReader(const Target& target, ProbeContext& context, std::optional<NodeModels> ollama,
-              Done done);
+  /// `before`: the previous result. With `only_loaded`, at an Ollama, the rest of it is kept.
+  /// `done` is called once, never from within, and must not destroy this.
+  ModelReader(const Target& target, ProbeContext& context, std::optional<NodeModels> before,
+              bool only_loaded, Done done);
   [[nodiscard]] bool is_ollama() const { return is_ollama_; }
 
  private:
   void listed(const io::HttpAnswer& response);
+  void ask_remote(NodeModels models, std::uint64_t list_hash);
   void ask_loaded(NodeModels models);
   void ask_lm_studio(ModelList list);
   void finish(Result<NodeModels> result);
 
   Result<NodeModels> result_ = fail(Code::Unreachable, "no response");
+  std::optional<NodeModels> before_;
   bool is_ollama_ = false;
   Asker asker_;
 };

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "gateway/formats/model_lists.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
 
@@ -200,11 +201,19 @@ void OllamaChooser::watch(const io::HttpAnswer& running) {
 
 void OllamaChooser::load() {
   std::string model = declared_.empty() ? last_.model : declared_;
+  if (gateway::has_ollama_cloud_tag(model)) return refuse_remote(model);
   if (on_disk_.find(model) == nullptr) {
     return client_.give_up(core::Obstacle::NoModel,
                            "no model is loaded, and none is known to load: set `model: {id}`");
   }
   describe({.name = on_disk_.find(model)->id}, /*loads=*/true);
+}
+
+/// Its response would say nothing about the node, and may cost money. It is never loaded.
+void OllamaChooser::refuse_remote(const std::string& model) {
+  client_.give_up(core::Obstacle::NoModel, "no model is loaded, and Ollama serves " +
+                                               printable(model) +
+                                               " remotely: set `model: {id}` to a local model");
 }
 
 void OllamaChooser::describe(RunningModel model, bool loads) {
@@ -222,6 +231,7 @@ void OllamaChooser::describe(RunningModel model, bool loads) {
                           asked = io::Loop::now()](const io::HttpAnswer& answer) {
     describing_took_ = io::Loop::now() - asked;
     const ModelFacts facts = parse_model_facts(answer.body);
+    if (facts.is_remote) return refuse_remote(model.name);
     choice_.serves = facts.serves;
     if (!facts.askable) {
       return client_.give_up(core::Obstacle::Request,

@@ -55,6 +55,7 @@ class OllamaChooser {
   bool is_in_use(const RunningModel& model, std::int64_t now_seconds) const;
   bool rests_after_reload(const std::string& model) const;
   void load();
+  void refuse_remote(const std::string& model);
   void describe(RunningModel model, bool loads);
   void ask_loaded(const RunningModel& model, const ModelFacts& facts);
   void ask_at_trained_context(const RunningModel& model);

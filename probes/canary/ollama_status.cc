@@ -45,6 +45,15 @@ std::optional<std::vector<RunningModel>> parse_running_models(std::string_view b
   return running;
 }
 
+std::vector<std::string> parse_remote_models(std::string_view body) {
+  const nlohmann::json page = parse_json(body);
+  std::vector<std::string> names;
+  for (const nlohmann::json& entry : array_field(page, "models")) {
+    if (!text_field(entry, "remote_host").empty()) names.push_back(text_field(entry, "name"));
+  }
+  return names;
+}
+
 ModelFacts parse_model_facts(std::string_view body) {
   const nlohmann::json page = parse_json(body);
   const nlohmann::json& capabilities = array_field(page, "capabilities");
@@ -52,7 +61,7 @@ ModelFacts parse_model_facts(std::string_view body) {
     return std::ranges::any_of(capabilities,
                                [&](const nlohmann::json& one) { return one == word; });
   };
-  ModelFacts facts;
+  ModelFacts facts{.is_remote = !text_field(page, "remote_host").empty()};
   if (can("embedding")) facts.serves = core::RequestKind::Embeddings;
   if (can("completion")) facts.serves = core::RequestKind::Chat;
   facts.askable = capabilities.empty() || facts.serves != core::RequestKind::Unknown;

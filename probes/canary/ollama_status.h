@@ -1,5 +1,5 @@
-// What Ollama tells of its models: `/api/ps`, `/api/show` and `/api/version`. Pure; an engine may
-// send anything.
+// What Ollama tells of its models: `/api/ps`, `/api/tags`, `/api/show` and `/api/version`. Pure; an
+// engine may send anything.
 #pragma once
 
 #include <cstdint>
@@ -24,11 +24,15 @@ struct RunningModel {
 /// In Ollama's order: the latest expiry first. Nothing if `body` is no such list.
 std::optional<std::vector<RunningModel>> parse_running_models(std::string_view body);
 
+/// The names in `/api/tags` of the models that Ollama relays to another host.
+std::vector<std::string> parse_remote_models(std::string_view body);
+
 /// From `/api/show`.
 struct ModelFacts {
   core::RequestKind serves = core::RequestKind::Unknown;  // Chat stands for both kinds of text
   bool askable = true;               // false: it neither writes text nor embeds
   std::int64_t trained_context = 0;  // 0: not told
+  bool is_remote = false;            // Ollama relays it to another host
 };
 ModelFacts parse_model_facts(std::string_view body);
 

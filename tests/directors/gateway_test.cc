@@ -216,6 +216,22 @@ TEST(GatewayStatus, AnAttemptEndsAsTheJudgeKnowsIt) {
   EXPECT_EQ(ended(End::Whole, 200, "10.0.0.7:4711").client, unsent.client);
 }
 
+TEST(GatewayStatus, ARequestThatItsNodeOnlyRelayedSaysNothing) {
+  for (const auto end : {gateway::AttemptEnd::Whole, gateway::AttemptEnd::Failed,
+                         gateway::AttemptEnd::Left, gateway::AttemptEnd::Overtaken}) {
+    const core::EndedRequest request = ended_request_of({.end = end, .remote = true}, 1);
+    EXPECT_EQ(request.ending, core::Ending::NoWord) << name_of(end);
+    EXPECT_FALSE(request.speaks || request.overtaken) << name_of(end);
+  }
+  EXPECT_TRUE(rescued_request_of({.result = gateway::Lost::ServerError}));
+  EXPECT_FALSE(rescued_request_of({.result = gateway::Lost::ServerError, .remote = true}));
+  const gateway::ServerStatus server{.name = "a",
+                                     .ended = {{"whole", 5}, {"failed", 2}},
+                                     .ended_remote = {{"whole", 1}, {"failed", 2}}};
+  EXPECT_EQ(survey_of({.status = {{.servers = {server}}}}).servers.at("a").counts,
+            core::ServerCounts{.answers = 4});
+}
+
 /// Reads one order and sends `reply`.
 void reply_once(BadServer::Peer& peer, const gateway::Reply& reply) {
   std::array<char, 4096> order{};

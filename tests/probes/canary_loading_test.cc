@@ -1,4 +1,5 @@
 // No probe evicts, wakes or reloads a model, cancels a load, or extends a model's expiry.
+#include "probes/canary/model_reader.h"
 #include "probes/canary/ollama_status.h"
 #include "tests/probes/canary_fixture.h"
 
@@ -86,6 +87,43 @@ TEST_F(CanaryLoading, WithoutAKnownModelANodeCannotProveItself) {
   hints_.must_prove = true;
   EXPECT_TRUE(ends(node("llamacpp", "router_idle"), Outcome::CannotProbe, "`model: {id}`"));
   EXPECT_TRUE(ends(node("ollama", "idle"), Outcome::CannotProbe, "`model: {id}`"));
+}
+
+TEST_F(CanaryLoading, AModelThatOllamaServesRemotelyIsNeverAsked) {
+  hints_.must_prove = true;
+  for (const char* declared : {"big:cloud", "tiny"}) {
+    declared_ = declared;
+    Node& ollama = node("ollama", "idle");
+    ollama.on("POST /api/show", {200, R"({"remote_host":"https://ollama.com:443"})"});
+    EXPECT_TRUE(ends(ollama, Outcome::CannotProbe, "remotely")) << declared;
+    EXPECT_EQ(ollama.requests.back().line, declared_ == "tiny" ? "POST /api/show" : "GET /api/ps");
+  }
+  declared_ = "big:cloud";
+  Node& ollama = node("ollama", "ready");
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.last_body()["model"], "tiny:latest");
+}
+
+TEST_F(CanaryLoading, OllamasRemoteModelsAreReadWhenItsListChanges) {
+  Node& ollama = node("ollama", "idle");
+  const Target target{.address = {"127.0.0.1", ollama.port()}};
+  std::optional<NodeModels> models;
+  const auto remote_with_list_of = [&](const std::string& created) {
+    const std::string first = R"({"id":"Far:latest","owned_by":"library","created":)" + created;
+    ollama.on("GET /v1/models", {200, R"({"data":[)" + first + R"(},{"id":"near:latest"}]})"});
+    std::optional<ModelReader> reader;
+    models = heard_once<Result<NodeModels>>(loop_, [&](const auto& done) {
+               reader.emplace(target, context_, models, false, done);
+             }).value();
+    return models->remote;
+  };
+  ollama.on("GET /api/tags", {200, R"({"models":[{"name":"near:latest"},)"
+                                   R"({"name":"Far:latest","remote_host":"https://a.example"}]})"});
+  const std::set<std::string> far{"far:latest"};
+  EXPECT_EQ(remote_with_list_of("1"), far);
+  ollama.on("GET /api/tags", {200, R"({"models":[{"name":"Far:latest"}]})"});
+  EXPECT_EQ(remote_with_list_of("1"), far);
+  EXPECT_TRUE(remote_with_list_of("2").empty());
 }
 
 TEST_F(CanaryLoading, AnAliasIsTheDeclaredModel) {

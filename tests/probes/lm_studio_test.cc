@@ -69,8 +69,9 @@ TEST_F(LmStudio, AnHttpProbeThatReadsTheFirstModelNamesAnEmptyList) {
 TEST_F(LmStudio, TheGatewayLearnsWhichModelIsLoaded) {
   const Target target{.address = {"127.0.0.1", studio("ready").port()}};
   std::optional<ModelReader> reader;
-  const auto models = heard_once<Result<NodeModels>>(
-      loop_, [&](const auto& done) { reader.emplace(target, context_, std::nullopt, done); });
+  const auto models = heard_once<Result<NodeModels>>(loop_, [&](const auto& done) {
+    reader.emplace(target, context_, std::nullopt, false, done);
+  });
   EXPECT_EQ(models.value().names.size(), 3U);
   EXPECT_EQ(models.value().loaded, std::set<std::string>{"tiny"});
 }

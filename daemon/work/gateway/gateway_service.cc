@@ -93,6 +93,7 @@ void GatewayService::take_models(bool names_changed) {
   director_.list().loaded = models_.value().loaded();
   if (names_changed) {
     director_.list().models = models_.value().names();
+    director_.list().remote_models = models_.value().remote();
     update_list();
   }
   send_orders();

@@ -69,7 +69,7 @@ void ModelWatcher::read(Watched& server) {
   if (!only_loaded) server.list_due = now + kListEvery;
   server.reads = true;
   server.reader = std::make_unique<probes::ModelReader>(
-      server.target, context_, only_loaded ? server.models : std::nullopt,
+      server.target, context_, server.models, only_loaded,
       [this, &server, now](Result<probes::NodeModels> models) {
         take(server, now, std::move(models));
       });
@@ -85,7 +85,9 @@ void ModelWatcher::take(Watched& server, core::Time began, Result<probes::NodeMo
   }
   server.due = io::Loop::now() + (models->loaded ? kLoadedEvery : kListEvery);
   server.read_at = began;
-  if (!server.models || server.models->names != models->names) names_changed_ = true;
+  if (!server.models || server.models->names != models->names ||
+      server.models->remote != models->remote)
+    names_changed_ = true;
   if (server.models && server.models->loaded != models->loaded) loaded_changed_ = true;
   server.models = std::move(*models);
   if (std::exchange(server.is_awaited, false)) changed_(false);
@@ -104,6 +106,14 @@ ModelWatcher::ByServer ModelWatcher::names() const {
     const auto shared = by_file.find(server.models->file);
     const auto& names = shared == by_file.end() ? server.models->names : shared->second;
     all[name].assign(names.begin(), names.end());
+  }
+  return all;
+}
+
+ModelWatcher::ByServer ModelWatcher::remote() const {
+  ByServer all;
+  for (const auto& [name, server] : servers_) {
+    if (server.models) all[name].assign(server.models->remote.begin(), server.models->remote.end());
   }
   return all;
 }

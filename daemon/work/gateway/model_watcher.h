@@ -34,6 +34,8 @@ class ModelWatcher {
   void watch(const std::vector<gateway::ServerConfig>& servers, const core::AccessSpec& access);
   /// Sorted. A server that stops responding keeps its names.
   [[nodiscard]] ByServer names() const;
+  /// Those of names() that a server relays to another host, in lower case.
+  [[nodiscard]] ByServer remote() const;
   /// Of the servers that load on demand.
   [[nodiscard]] ByServer loaded() const;
   /// By a reading that began after `since`. If there is none, one follows soon.

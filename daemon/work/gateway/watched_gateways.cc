@@ -114,9 +114,10 @@ bool DirectorWatcher::heard_report(const std::string& log, std::string_view line
       continue;
     }
     const auto request = directors::rescued_request_of(std::get<gateway::RescueReport>(*report));
-    watched.requests.rescued(request, now);
-    watched.deaths.rescued(request, now);
-    if (core::OutageJudge* outage = outage_judge(service)) outage->rescued(request, now);
+    if (!request) continue;
+    watched.requests.rescued(*request, now);
+    watched.deaths.rescued(*request, now);
+    if (core::OutageJudge* outage = outage_judge(service)) outage->rescued(*request, now);
   }
   return true;
 }

@@ -39,6 +39,48 @@ TEST(GatewayModels, AnyNameThatANodeListsChoosesItsService) {
   EXPECT_EQ(goes_to(R"({"model":"both"})"), "x");
 }
 
+TEST(GatewayModels, OnlyOllamasTagOrAListedRemoteHostMakesAModelRemote) {
+  const auto is_remote = [](const char* engine, const char* model) {
+    Rig gateway({"a"});
+    gateway.config.engine = engine;
+    gateway.config.servers.at(0).remote_models = {"far:latest"};
+    gateway.order(Configure{gateway.config});
+    const Client& client = gateway.ask(with(chat("q"), {{"model", model}}));
+    const bool runs_as_inference = gateway.survey().running->at(0).inference;
+    finish(gateway.calls.back());
+    EXPECT_TRUE(client.is_whole()) << model;
+    const AttemptReport& attempt = gateway.attempts.at(0);
+    EXPECT_NE(runs_as_inference, attempt.remote) << model;
+    EXPECT_NE(attempt.inference, attempt.remote) << model;
+    return attempt.remote;
+  };
+  for (const char* model : {"big:cloud", "big:120b-cloud", "big:120b:Cloud ", "Far", "far:latest"})
+    EXPECT_TRUE(is_remote("ollama", model)) << model;
+  for (const char* model : {"cloud", "word-cloud", "big:xcloud", "host:5000/word-cloud",
+                            "big:", "big:8b-cloud:local", "far:8b"})
+    EXPECT_FALSE(is_remote("ollama", model)) << model;
+  EXPECT_FALSE(is_remote("vllm", "big:cloud"));
+}
+
+TEST(GatewayModels, ARemoteModelsErrorIsNotTheServersButADeadServerLosesItsRequests) {
+  Rig gateway({"a"});
+  gateway.config.engine = "ollama";
+  gateway.order(Configure{gateway.config});
+  const std::string body = with(chat("q"), {{"model", "big:cloud"}});
+  const Client& client = gateway.ask(body);
+  gateway.calls.back().respond(502, R"({"error":"no route"})");
+  gateway.pass(std::chrono::seconds(10));
+  EXPECT_EQ(client.status, 502);
+  EXPECT_TRUE(gateway.rescues.at(0).remote);
+  gateway.kill("a");
+  gateway.ask(body);
+  gateway.pass(2 * gateway.config.wait);
+  EXPECT_FALSE(gateway.attempts.at(1).remote);
+  EXPECT_TRUE(gateway.rescues.at(1).inference && !gateway.rescues.at(1).remote);
+  EXPECT_EQ(gateway.survey().servers.at(0).ended_remote,
+            (std::map<std::string, std::uint64_t>{{"failed", 1}}));
+}
+
 TEST(GatewayModels, ListsAreMergedWithAllTheirFields) {
   EXPECT_EQ(
       merged_model_lists({R"({"data":null,"x":1})", kListOfM,

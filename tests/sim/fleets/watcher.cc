@@ -175,7 +175,7 @@ void Watcher::send_suspicions() {
 void Watcher::heard(const gateway::Report& report) {
   const core::Time now = play_.now();
   if (const auto* rescue = std::get_if<gateway::RescueReport>(&report)) {
-    const core::RescuedRequest request = directors::rescued_request_of(*rescue);
+    const core::RescuedRequest request = directors::rescued_request_of(*rescue).value();
     requests_.rescued(request, now);
     deaths_.rescued(request, now);
     outages_.rescued(request, now);
