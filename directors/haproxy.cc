@@ -6,15 +6,14 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
-#include <fstream>
 #include <random>
-#include <sstream>
 #include <utility>
 
 #include "base/text.h"
 #include "directors/director.h"
 #include "directors/haproxy_answers.h"
 #include "directors/haproxy_log.h"
+#include "io/host/proc_files.h"
 #include "io/loop/deadline.h"
 #include "io/loop/timer.h"
 #include "io/net/stream.h"
@@ -40,41 +39,18 @@ bool is_plain(const std::string& word) {
 
 std::string state_words(ServerAdmin admin) { return " state " + std::string(to_string(admin)); }
 
-std::string line_of(const std::string& file) {
-  std::ifstream in(file);
-  std::string line;
-  std::getline(in, line);
-  return line;
-}
+/// `process` is `PID@START`.
+pid_t pid_in(const std::string& process) { return static_cast<pid_t>(io::leading_number(process)); }
 
 /// After a reload HAProxy's master has a new worker, and older ones that still end their answers.
 /// `process`: the worker that answers at the socket, `PID@START`.
 bool has_older_worker(const std::string& process) {
-  const std::string pid = process.substr(0, process.find('@'));
-  const std::string stat = line_of("/proc/" + pid + "/stat");  // `PID (NAME) STATE PARENT …`
-  const std::size_t name_end = stat.rfind(") ");
-  if (name_end == std::string::npos) return false;  // it runs in a namespace of its own
-  std::istringstream rest(stat.substr(name_end + 2));
-  std::string state, master;
-  rest >> state >> master;
-  if (line_of("/proc/" + master + "/comm") != "haproxy") return false;  // there is no master
-  std::istringstream workers(line_of("/proc/" + master + "/task/" + master + "/children"));
-  for (std::string other; workers >> other;) {
-    if (other != pid && line_of("/proc/" + other + "/comm") == "haproxy") return true;
-  }
-  return false;
-}
-
-/// The user that a process runs as.
-std::optional<unsigned> user_of(const std::string& pid) {
-  std::ifstream in("/proc/" + pid + "/status");
-  for (std::string line; std::getline(in, line);) {
-    if (!line.starts_with("Uid:")) continue;
-    std::istringstream words(line.substr(4));
-    unsigned user = 0;
-    if (words >> user) return user;
-  }
-  return std::nullopt;
+  const pid_t pid = pid_in(process);
+  const pid_t master = io::parent_of(pid);  // 0 if it runs in a namespace of its own
+  if (io::short_name_of(master) != "haproxy") return false;  // there is no master
+  return std::ranges::any_of(io::children_of(master), [pid](pid_t other) {
+    return other != pid && io::short_name_of(other) == "haproxy";
+  });
 }
 
 class Haproxy final : public Director {
@@ -163,10 +139,11 @@ class Haproxy final : public Director {
 
   Result<std::optional<RequestLog>> request_log(const std::string& process) const override {
     if (requests_.empty()) return std::nullopt;
-    const std::string pid = process.substr(0, process.find('@'));
-    const auto user = socket_.starts_with('/') ? user_of(pid) : std::nullopt;
+    const pid_t pid = pid_in(process);
+    const auto user = socket_.starts_with('/') ? io::user_of(pid) : std::nullopt;
     std::error_code unknown;
-    const std::string root = std::filesystem::read_symlink("/proc/" + pid + "/root", unknown);
+    const std::string root =
+        std::filesystem::read_symlink("/proc/" + std::to_string(pid) + "/root", unknown);
     if (!user || unknown) {
       return fail(Code::NotFound, requests_ + ": HAProxy does not run beside this member");
     }

@@ -11,6 +11,7 @@
 #include "cli/setup/listeners.h"
 #include "cli/setup/look.h"
 #include "directors/nginx/processes.h"
+#include "io/host/proc_files.h"
 #include "io/loop/files.h"
 
 namespace fettle::cli::setup {
@@ -227,9 +228,9 @@ Status find_balancers(const Options& options, const ProcessTable& table, Found& 
     }
   }
   found.other_balancer = std::ranges::any_of(paths, [](const std::string& path) {
-    const std::string name = read_proc(path + "/comm");
-    return name == "caddy\n" || name == "envoy\n" ||
-           (name == "haproxy\n" && directors::nginx::has_other_root(pid_of(path)));
+    const auto name = io::short_name_of(pid_of(path));
+    return name == "caddy" || name == "envoy" ||
+           (name == "haproxy" && directors::nginx::has_other_root(pid_of(path)));
   });
   return {};
 }

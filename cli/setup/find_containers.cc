@@ -12,6 +12,7 @@
 #include "core/model/ip_range.h"
 #include "io/clients/container_answers.h"
 #include "io/clients/http_client.h"
+#include "io/host/process_stat.h"
 #include "io/loop/files.h"
 
 namespace fettle::cli::setup {
@@ -237,10 +238,9 @@ void note_podman(const ProcessTable& processes, Found& found) {
 ProcessTable read_processes() {
   ProcessTable processes;
   for (const std::string& path : io::glob("/proc/[0-9]*")) {
-    const std::string stat = read_proc(path + "/stat");
-    const Words fields = split(stat.substr(stat.rfind(')') + 1), " ");  // state, parent, …
-    if (fields.size() < 2) continue;
-    processes[pid_of(path)] = {.parent = pid_of("/" + fields[1]),
+    const auto stat = io::stat_of(pid_of(path));
+    if (!stat) continue;
+    processes[pid_of(path)] = {.parent = stat->parent,
                                .arguments = arguments_of(path),
                                .unit = unit_in(read_proc(path + "/cgroup"))};
   }

@@ -20,6 +20,7 @@
 #include "cli/setup/services.h"
 #include "core/model/ip_range.h"
 #include "core/model/unit_name.h"
+#include "io/host/proc_files.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
@@ -40,7 +41,7 @@ Words configs_in_use(const Found& found) {
   for (const std::string& process : io::glob("/proc/[0-9]*")) {
     struct stat owner{};
     if (stat(process.c_str(), &owner) != 0 || owner.st_uid != 0) continue;
-    if (read_proc(process + "/comm") != "haproxy\n") continue;
+    if (io::short_name_of(pid_of(process)) != "haproxy") continue;
     std::error_code gone;  // a link named haproxy may lead to a program such as su
     const std::string program = std::filesystem::read_symlink(process + "/exe", gone).filename();
     if (!program.starts_with("haproxy")) continue;

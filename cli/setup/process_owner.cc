@@ -7,6 +7,7 @@
 
 #include "cli/setup/look.h"
 #include "io/host/accounts.h"
+#include "io/host/proc_files.h"
 #include "io/host/unit.h"
 #include "io/loop/timer.h"
 
@@ -63,7 +64,7 @@ std::optional<BareProcess> read_bare_process(const Listener& listener) {
 
 bool runs_under_up(const Listener& listener) {
   return std::ranges::any_of(listener.ancestors, [](const std::string& pid) {
-    return read_proc("/proc/" + pid + "/comm") == "engine-parent\n";
+    return io::short_name_of(pid_of("/proc/" + pid)) == "engine-parent";
   });
 }
 

@@ -24,6 +24,7 @@
 #include "cli/up/shared_state.h"
 #include "io/host/engine_link.h"
 #include "io/host/proc_files.h"
+#include "io/host/process_stat.h"
 #include "io/loop/service.h"
 
 namespace fettle::cli::up {
@@ -79,11 +80,11 @@ void kill_engine(bool spares_trackers) {
 pid_t heir_of_script() {
   const pid_t listener = SharedState::get().listener;
   pid_t heir = 0;
-  long most = 0;
+  std::uint64_t most = 0;
   for (const pid_t pid : io::processes_below(getpid())) {
-    const long pages = std::strtol(io::text_of_process(pid, "statm").c_str(), nullptr, 10);
-    if (pages > most && (listener == 0 || pid == listener))
-      std::tie(heir, most) = std::pair(pid, pages);
+    const auto stat = io::stat_of(pid);
+    if (stat && stat->virtual_bytes > most && (listener == 0 || pid == listener))
+      std::tie(heir, most) = std::pair(pid, stat->virtual_bytes);
   }
   while (heir != 0 && io::parent_of(heir) != getpid()) heir = io::parent_of(heir);
   return heir;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "io/host/proc_files.h"
+#include "io/host/process_stat.h"
 
 namespace fettle::cli::up {
 
@@ -34,9 +35,9 @@ void Leftovers::submit(std::function<void()> job) {
 /// The tracker has one thread. Reading the arguments of a process in state D can block, so such a
 /// process may be the tracker: that waits for the disk when it prints its warning.
 bool may_be_resource_tracker(pid_t pid) {
-  const std::string status = io::text_of_process(pid, "status");
-  return status.contains("\nThreads:\t1\n") &&
-         (status.contains("\nState:\tD") ||
+  const auto stat = io::stat_of(pid);
+  return stat && stat->threads == 1 &&
+         (stat->state == 'D' ||
           io::text_of_process(pid, "cmdline").contains("resource_tracker import main"));
 }
 

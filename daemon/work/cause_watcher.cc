@@ -5,7 +5,7 @@
 #include "core/act/confidences.h"
 #include "core/model/known_errors.h"
 #include "core/model/unit_name.h"
-#include "io/loop/files.h"
+#include "io/host/proc_files.h"
 #include "probes/host/gpus.h"
 
 namespace fettle::daemon {
@@ -17,10 +17,10 @@ void name_gpu_holder(core::Diagnosis& found, const std::vector<probes::GpuHolder
   constexpr std::uint64_t kMebibyte = 1U << 20U;
   for (const probes::GpuHolder& holder : holders) {
     const std::string pid = std::to_string(holder.pid);
-    const auto name = io::read_file("/proc/" + pid + "/comm", 64);
+    const auto name = io::short_name_of(holder.pid);
     if (!name || std::ranges::count(own, holder.pid, &io::UnitProcess::pid) > 0) continue;
-    found.advice += " Process " + pid + " (" + printable(name->substr(0, name->find('\n'))) +
-                    ") holds " + std::to_string(holder.bytes / kMebibyte) + " MiB of GPU " +
+    found.advice += " Process " + pid + " (" + printable(*name) + ") holds " +
+                    std::to_string(holder.bytes / kMebibyte) + " MiB of GPU " +
                     std::to_string(holder.gpu) + ".";
     return;
   }

@@ -10,6 +10,8 @@
 #include <sstream>
 
 #include "directors/nginx/config.h"
+#include "io/host/proc_files.h"
+#include "io/host/process_stat.h"
 #include "io/loop/files.h"
 #include "io/loop/loop.h"
 
@@ -20,37 +22,14 @@ std::string proc_path(int pid, const std::string& name) {
   return "/proc/" + std::to_string(pid) + "/" + name;
 }
 
-/// Empty: it cannot be read.
-std::string proc_text(int pid, const std::string& name) {
-  constexpr std::size_t kBytesMax = std::size_t{1024} * 1024;
-  return io::read_file(proc_path(pid, name), kBytesMax).value_or("");
-}
-
 std::string link_target(const std::filesystem::path& link) {
   std::error_code unknown;
   return std::filesystem::read_symlink(link, unknown);
 }
 
-/// The first number of a line in /proc/PID/status.
-std::optional<unsigned> status_number(int pid, const std::string& field) {
-  const std::string status = proc_text(pid, "status");
-  const std::size_t at = status.find("\n" + field + ":");
-  if (at == std::string::npos) return std::nullopt;
-  std::istringstream rest(status.substr(at + field.size() + 2));
-  unsigned number = 0;
-  return rest >> number ? std::optional(number) : std::nullopt;
-}
-
 /// Angie is a fork of nginx with its own name in the titles.
 bool has_role(const std::string& title, const std::string& role) {
   return title.starts_with("nginx: " + role) || title.starts_with("angie: " + role);
-}
-
-std::vector<int> children_of(int pid) {
-  std::vector<int> all;
-  std::istringstream children(proc_text(pid, "task/" + std::to_string(pid) + "/children"));
-  for (int child = 0; children >> child;) all.push_back(child);
-  return all;
 }
 
 /// The title joins the master's arguments with blanks, so only `-g` may have blanks in its value.
@@ -105,7 +84,7 @@ bool has_other_root(int pid) {
 }
 
 Result<Master> master_at(int pid) {
-  std::string title = proc_text(pid, "cmdline");
+  std::string title = io::text_of_process(pid, "cmdline");
   title.erase(std::min(title.find('\0'), title.size()));
   if (!has_role(title, "master process")) {
     return fail(Code::NotFound, "process " + std::to_string(pid) + " is no nginx master");
@@ -137,7 +116,7 @@ Result<Master> find_master(const std::string& pid_file) {
                 ErrorCause::NotRunning);
   }
   // Fettle runs its program, so it must not be one that another user has chosen.
-  const std::optional<unsigned> user = status_number(pid, "Uid");
+  const std::optional<unsigned> user = io::user_of(pid);
   if (master->in_container || (user != 0U && user != geteuid())) {
     return fail(Code::Refused, "the nginx of " + pid_file +
                                    " runs in a container or as another user: set `container`, or "
@@ -152,7 +131,7 @@ Result<Master> master_under(int pid) {
   for (std::size_t i = 0; i < std::min(candidates.size(), kProcessesMax); ++i) {
     auto master = master_at(candidates.at(i));
     if (master && master->in_container) return master;
-    std::ranges::copy(children_of(candidates.at(i)), std::back_inserter(candidates));
+    std::ranges::copy(io::children_of(candidates.at(i)), std::back_inserter(candidates));
   }
   return fail(Code::NotFound, "no nginx master runs under process " + std::to_string(pid));
 }
@@ -179,9 +158,9 @@ std::optional<bool> has_modern_defaults(const Master& master) {
 
 std::vector<Worker> workers_of(int master) {
   std::vector<Worker> workers;
-  for (const int pid : children_of(master)) {
-    const std::string title = proc_text(pid, "cmdline");
-    const std::optional<unsigned> user = status_number(pid, "Uid");
+  for (const int pid : io::children_of(master)) {
+    const std::string title = io::text_of_process(pid, "cmdline");
+    const std::optional<unsigned> user = io::user_of(pid);
     if (!user || !has_role(title, "worker process")) continue;
     workers.push_back({.pid = pid, .user = *user, .retiring = title.contains("shutting down")});
   }
@@ -189,13 +168,8 @@ std::vector<Worker> workers_of(int master) {
 }
 
 std::optional<std::uint64_t> start_ticks_of(int pid) {
-  constexpr int kFieldsBeforeStart = 19;  // after the name, in proc_pid_stat(5)
-  const std::string stat = proc_text(pid, "stat");
-  std::istringstream fields(stat.substr(stat.rfind(')') + 1));
-  std::string skipped;
-  for (int i = 0; i < kFieldsBeforeStart; ++i) fields >> skipped;
-  std::uint64_t ticks = 0;
-  return fields >> ticks ? std::optional(ticks) : std::nullopt;
+  const auto stat = io::stat_of(pid);
+  return stat ? std::optional(stat->began_ticks) : std::nullopt;
 }
 
 bool started_before(int pid, const std::string& file) {

@@ -17,7 +17,7 @@
 
 #include "base/bytes.h"
 #include "core/detect/gpu_inventory.h"
-#include "io/loop/files.h"
+#include "io/host/proc_files.h"
 #include "probes/host/nvml_api.h"
 
 namespace fettle::probes {
@@ -51,10 +51,9 @@ using NvmlProcesses = std::map<unsigned, core::GpuProcess>;
 /// beside clients.
 std::vector<core::GpuProcess> identify_gpu_processes(const NvmlProcesses& listed) {
   using enum core::GpuProcess::Kind;
-  constexpr std::size_t kNameBytesMax = 128;
   std::vector<core::GpuProcess> all;
   for (auto [pid, process] : listed) {
-    const auto name = io::read_file("/proc/" + std::to_string(pid) + "/comm", kNameBytesMax);
+    const auto name = io::short_name_of(static_cast<pid_t>(pid));
     process.visible = name.has_value();
     if (name && name->starts_with("nvidia-cuda-mps")) process.kind = MpsServer;
     all.push_back(process);

@@ -172,16 +172,10 @@ std::set<std::string> model_paths_of(pid_t pid) {
 }
 
 std::string memory_cgroup_of(pid_t pid) {
-  const std::string groups = read_or_empty(proc_of(pid) + "/cgroup");
   std::string found;
-  for (const std::string_view line : split_at(groups, '\n')) {
-    constexpr std::string_view kVersion1 = ":memory:";
-    constexpr std::string_view kVersion2 = "0::";
-    const std::size_t at = line.find(':');
-    if (at != std::string_view::npos && line.substr(at).starts_with(kVersion1)) {
-      return std::string(line.substr(at + kVersion1.size()));
-    }
-    if (line.starts_with(kVersion2)) found = line.substr(kVersion2.size());
+  for (const ControlGroup& group : parse_control_groups(read_or_empty(proc_of(pid) + "/cgroup"))) {
+    if (group.controllers == "memory") return group.path;
+    if (group.controllers.empty()) found = group.path;
   }
   return found;
 }

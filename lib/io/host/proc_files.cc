@@ -1,14 +1,38 @@
 #include "io/host/proc_files.h"
 
+#include <unistd.h>
+
 #include <charconv>
 #include <filesystem>
 #include <map>
 #include <sstream>
 #include <utility>
 
+#include "io/host/process_stat.h"
 #include "io/loop/files.h"
 
 namespace fettle::io {
+
+std::uint64_t leading_number(std::string_view text) {
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+std::uint64_t bytes_of_pages(std::uint64_t pages) {
+  return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+std::vector<ControlGroup> parse_control_groups(std::string_view text) {
+  std::vector<ControlGroup> groups;
+  for (std::string_view line : split_at(text, '\n')) {  // number:controllers:path
+    line.remove_prefix(line.find(':') + 1);
+    const std::size_t colon = line.find(':');
+    if (colon == std::string_view::npos) continue;
+    groups.push_back({std::string(line.substr(0, colon)), std::string(line.substr(colon + 1))});
+  }
+  return groups;
+}
 
 std::string text_of_process(pid_t pid, const std::string& file) {
   constexpr std::size_t kBytesMax = std::size_t{1} << 20U;
@@ -28,6 +52,24 @@ std::vector<pid_t> children_of(pid_t pid) {
   return children;
 }
 
+std::vector<ControlGroup> control_groups_of(pid_t pid) {
+  return parse_control_groups(text_of_process(pid, "cgroup"));
+}
+
+std::optional<std::string> short_name_of(pid_t pid) {
+  const std::string line = text_of_process(pid, "comm");
+  if (!line.ends_with('\n')) return std::nullopt;
+  return line.substr(0, line.size() - 1);
+}
+
+std::optional<uid_t> user_of(pid_t pid) {
+  constexpr std::string_view kField = "\nUid:\t";
+  const std::string status = text_of_process(pid, "status");
+  const std::size_t at = status.find(kField);
+  if (at == std::string::npos) return std::nullopt;
+  return static_cast<uid_t>(leading_number(std::string_view(status).substr(at + kField.size())));
+}
+
 std::vector<pid_t> all_processes() {
   std::vector<pid_t> pids;
   std::error_code ignored;
@@ -42,12 +84,8 @@ std::vector<pid_t> all_processes() {
 }
 
 pid_t parent_of(pid_t pid) {
-  const std::string stat = text_of_process(pid, "stat");
-  std::istringstream fields(stat.substr(stat.rfind(')') + 1));  // its name may hold anything
-  char state = 0;
-  pid_t parent = 0;
-  fields >> state >> parent;
-  return parent;
+  const auto stat = stat_of(pid);
+  return stat ? stat->parent : 0;
 }
 
 std::vector<pid_t> processes_below(pid_t root) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <filesystem>
 #include <set>
 #include <string>
@@ -11,12 +10,10 @@
 
 #include "io/host/proc_files.h"
 #include "io/host/tcp_table.h"
-#include "io/loop/files.h"
 
 namespace fettle::io {
 namespace {
 
-constexpr std::size_t kActivityFileBytesMax = 4096;
 constexpr std::size_t kActivitySocketsMax = 65536;
 /// Programs that wait while a process outside their control group works, as /proc names them.
 constexpr std::array<std::string_view, 14> kRemoteWorkClients{"docker",      "docker-compose",
@@ -29,25 +26,20 @@ constexpr std::array<std::string_view, 14> kRemoteWorkClients{"docker",      "do
 
 /// The number that follows the first `mark` in `text`; 0 if there is none.
 std::uint64_t number_behind(std::string_view text, char mark) {
-  text.remove_prefix(text.find(mark) + 1);
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
+  return leading_number(text.substr(text.find(mark) + 1));
 }
 
 /// False: the process's counters cannot be read, or do not show its work.
-bool add_file_io(const std::string& process, bool sees_container, std::uint64_t& sum,
-                 std::uint64_t& read_bytes) {
-  const auto name = read_file(process + "/comm", kActivityFileBytesMax);
-  const auto counters = read_file(process + "/io", kActivityFileBytesMax);
-  if (!name || !counters) return false;
-  for (const std::string_view line : split_at(*counters, '\n')) {
+bool add_file_io(pid_t pid, bool sees_container, std::uint64_t& sum, std::uint64_t& read_bytes) {
+  const auto name = short_name_of(pid);
+  const std::string counters = text_of_process(pid, "io");
+  if (!name || counters.empty()) return false;
+  for (const std::string_view line : split_at(counters, '\n')) {
     // The lines `syscr` and `syscw` also count calls that have moved nothing.
     if (!line.starts_with("sysc")) sum += number_behind(line, ' ');
     if (line.starts_with("rchar")) read_bytes += number_behind(line, ' ');
   }
-  return sees_container ||
-         std::ranges::count(kRemoteWorkClients, name->substr(0, name->find('\n'))) == 0;
+  return sees_container || std::ranges::count(kRemoteWorkClients, *name) == 0;
 }
 
 /// False: the process's open files cannot all be listed.
@@ -98,7 +90,7 @@ ProcessActivity ActivityReader::read(const std::vector<pid_t>& pids, std::uint16
   std::set<std::uint64_t> sockets;
   for (const pid_t pid : pids) {
     const std::string process = "/proc/" + std::to_string(pid);
-    whole = add_file_io(process, container_main != 0, sum, read_bytes) && whole;
+    whole = add_file_io(pid, container_main != 0, sum, read_bytes) && whole;
     whole = add_socket_inodes(process, sockets) && whole;
   }
   ProcessActivity activity;

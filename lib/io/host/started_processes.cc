@@ -4,13 +4,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "io/host/proc_files.h"
+#include "io/host/process_stat.h"
 #include "io/host/watched_process.h"
 
 namespace fettle::io {
@@ -31,15 +31,10 @@ constexpr std::array<std::string_view, 2> kContainerMonitorNames{"containerd-shi
 constexpr std::array<std::string_view, 5> kLoginNames{"sshd", "sshd-session", "dropbear", "login",
                                                       "systemd"};
 
-std::string short_name_of(pid_t pid) {
-  const std::string line = text_of_process(pid, "comm");
-  return line.substr(0, line.find('\n'));
-}
-
 bool runs_under_supervisor(pid_t pid) {
-  const std::string parent = short_name_of(parent_of(pid));
+  const std::string parent = short_name_of(parent_of(pid)).value_or("");
   return std::ranges::count(kSupervisorNames, parent) > 0 ||
-         std::ranges::count(kContainerMonitorNames, short_name_of(pid)) > 0 ||
+         std::ranges::count(kContainerMonitorNames, short_name_of(pid).value_or("")) > 0 ||
          (parent == "systemd" && text_of_process(pid, "cgroup").contains(":/system.slice/"));
 }
 
@@ -52,28 +47,19 @@ bool has_port_argument(pid_t pid, const std::string& port) {
 
 std::optional<NewProcess> read_if_new(pid_t pid, const CommandRun& run) {
   constexpr core::Duration kClockTick = std::chrono::milliseconds(20);
-  // The fields of proc_pid_stat(5), counted from the end of the name.
-  constexpr std::size_t kState = 1, kParent = 2, kUser = 12, kSystem = 13, kSize = 21, kPages = 22;
   const auto process = MainProcess::open(pid);
   if (!process || process->began() < run.began - kClockTick) return std::nullopt;
-  const std::string stat = text_of_process(pid, "stat");
-  const auto fields = split_at(std::string_view(stat).substr(stat.rfind(')') + 1), ' ');
-  const auto number = [&](std::size_t at) {
-    std::uint64_t value = 0;
-    std::from_chars(fields[at].data(), fields[at].data() + fields[at].size(), value);
-    return value;
-  };
-  if (fields.size() <= kPages || number(kSize) == 0) return std::nullopt;
-  return NewProcess{
-      .parent = static_cast<pid_t>(number(kParent)),
-      .began = process->began(),
-      .has_mark = text_of_process(pid, "environ").contains(run.mark + '\0'),
-      .names_port = has_port_argument(pid, std::to_string(run.port)),
-      .is_supervised = runs_under_supervisor(pid),
-      .is_login = std::ranges::count(kLoginNames, short_name_of(pid)) > 0,
-      .memory_bytes = number(kPages) * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE)),
-      .cpu_ticks = number(kUser) + number(kSystem),
-      .waits_for_disk = fields[kState] == "D"};
+  const auto stat = stat_of(pid);
+  if (!stat || stat->virtual_bytes == 0) return std::nullopt;
+  return NewProcess{.parent = stat->parent,
+                    .began = process->began(),
+                    .has_mark = text_of_process(pid, "environ").contains(run.mark + '\0'),
+                    .names_port = has_port_argument(pid, std::to_string(run.port)),
+                    .is_supervised = runs_under_supervisor(pid),
+                    .is_login = std::ranges::count(kLoginNames, stat->name) > 0,
+                    .memory_bytes = stat->resident_bytes,
+                    .cpu_ticks = stat->own_cpu_ticks,
+                    .waits_for_disk = stat->state == 'D'};
 }
 
 bool has_same_process(const NewProcesses& all, pid_t pid, const NewProcess& process) {

@@ -25,13 +25,13 @@
 #include "base/text.h"
 #include "io/host/accounts.h"
 #include "io/host/proc_files.h"
+#include "io/host/process_stat.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 
 namespace fettle::io {
 namespace {
 
-constexpr std::size_t kStatBytesMax = 4096;
 constexpr std::size_t kMapsBytesMax = std::size_t{16} * 1024 * 1024;
 constexpr std::string_view kShared = "/dev/shm/";
 /// How the files begin that NCCL, CUDA, Python, PyTorch, Triton, MPI and SGLang make anew at each
@@ -77,28 +77,17 @@ bool is_of_unit(std::string_view path, const UnitGroup& group) {
   return false;
 }
 
-/// /proc/PID/stat: the name in brackets may hold anything, so it ends at the last one.
 std::optional<UnitProcess> process_at(pid_t pid) {
-  const auto stat = read_file(proc(pid, "stat"), kStatBytesMax);
-  const std::size_t open = stat ? stat->find('(') : std::string::npos;
-  const std::size_t close = stat ? stat->rfind(')') : std::string::npos;
-  if (open == std::string::npos || close == std::string::npos || close < open) return std::nullopt;
-  UnitProcess process{.pid = pid, .name = printable(stat->substr(open + 1, close - open - 1))};
-  std::istringstream fields(stat->substr(close + 1));
-  constexpr int kBegan = 20;  // fields from the state to the start, both included
-  constexpr int kPages = 2;   // behind the start: the size in pages is the second
-  std::string field;
-  fields >> process.state;
-  for (int i = 1; i < kBegan && fields >> field; ++i) {
-    if (i == 1) process.parent = static_cast<pid_t>(std::strtol(field.c_str(), nullptr, 10));
-    if (i == kBegan - 1) process.began = std::strtoull(field.c_str(), nullptr, 10);
-  }
-  for (int i = 0; i < kPages && fields >> field; ++i) {
-  }
-  const auto page_kib = static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE)) / 1024;
-  process.memory_kib = std::strtoull(field.c_str(), nullptr, 10) * page_kib;
-  const auto waits = read_file(proc(pid, "wchan"), kStatBytesMax);
-  if (waits && *waits != "0") process.waits = printable(*waits);
+  const auto stat = stat_of(pid);
+  if (!stat) return std::nullopt;
+  UnitProcess process{.pid = pid,
+                      .parent = stat->parent,
+                      .began = stat->began_ticks,
+                      .name = printable(stat->name),
+                      .state = stat->state,
+                      .memory_kib = stat->resident_bytes / 1024};
+  const std::string waits = text_of_process(pid, "wchan");
+  if (waits != "0") process.waits = printable(waits);
   return process;
 }
 
@@ -235,16 +224,10 @@ std::vector<std::string> remove_unused(SharedFiles files) {
   return removed;
 }
 
-/// Each line of /proc/PID/cgroup is `number:controllers:path`.
 bool is_in_group(pid_t pid, const UnitGroup& unit) {
-  std::istringstream lines(read_file(proc(pid, "cgroup"), kStatBytesMax).value_or(""));
-  for (std::string line; std::getline(lines, line);) {
-    const std::size_t path = line.find(':', line.find(':') + 1);
-    if (path != std::string::npos && is_of_unit(std::string_view(line).substr(path + 1), unit)) {
-      return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(control_groups_of(pid), [&](const ControlGroup& group) {
+    return is_of_unit(group.path, unit);
+  });
 }
 
 }  // namespace

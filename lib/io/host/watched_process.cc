@@ -5,13 +5,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <csignal>
 #include <map>
 #include <ranges>
 #include <string_view>
 
 #include "io/host/proc_files.h"
+#include "io/host/process_stat.h"
 #include "io/host/unit_processes.h"
 #include "io/loop/files.h"
 
@@ -41,85 +40,19 @@ constexpr std::array<std::string_view, 5> kAttachingCommands{"run", "start", "up
 /// An engine that was started by `docker exec` has more memory than this, and a health check less.
 constexpr std::uint64_t kVisitorBytesMax = std::uint64_t{64} << 20U;
 
-std::uint64_t leading_number(std::string_view text) {
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
 core::Duration from_ticks(std::uint64_t ticks) {
   return core::Duration{std::chrono::seconds(1)} / sysconf(_SC_CLK_TCK) *
          static_cast<std::int64_t>(ticks);
 }
 
-/// A stat file of a process or thread: proc_pid_stat(5).
-struct TaskStat {
-  char state = '?';
-  bool dying = false;
-  bool is_compiler = false;
-  bool is_engine = false;
-  bool is_client = false;
-  bool is_monitor = false;  // of a container of Podman
-  pid_t parent = 0;
-  std::uint64_t minor_faults = 0;
-  std::uint64_t major_faults = 0;
-  std::uint64_t cpu_ticks = 0;
-  std::uint64_t threads = 0;
-  std::uint64_t began_ticks = 0;
-  std::uint64_t pages = 0;
-  int wait_status = 0;
-};
+bool is_compiler(const ProcessStat& stat) { return std::ranges::count(kCompilers, stat.name) > 0; }
 
-/// Code::NotFound: the process or thread is gone.
-std::unexpected<Error> proc_failure() {
-  return fail(errno == ENOENT || errno == ESRCH ? Code::NotFound : Code::Io, "");
-}
-
-Result<TaskStat> read_stat(const Descriptor& file) {
-  constexpr std::size_t kFirstField = 3;  // behind the name, which may hold brackets and spaces
-  constexpr std::size_t kLastField = 52;
-  constexpr std::uint64_t kExiting = 0x4;     // PF_EXITING
-  constexpr std::uint64_t kSignaled = 0x400;  // PF_SIGNALED: also set while a core is dumped
-  constexpr std::uint64_t kKillPending = 1U << (SIGKILL - 1U);
-
-  std::array<char, 2048> bytes{};
-  const ssize_t count = pread(file.get(), bytes.data(), bytes.size(), 0);
-  if (count < 0) return proc_failure();
-  const std::string_view text(bytes.data(), static_cast<std::size_t>(count));
-  const std::size_t name_end = text.rfind(") ");
-  if (name_end == std::string_view::npos) return fail(Code::Corrupt, "");
-  const std::vector<std::string_view> fields = split_at(text.substr(name_end + 2), ' ');
-  if (fields.size() <= kLastField - kFirstField) return fail(Code::Corrupt, "");
-  const auto field = [&](std::size_t number) {
-    return leading_number(fields[number - kFirstField]);
-  };
-  const std::string_view name =
-      text.substr(0, name_end).substr(std::min(text.find('(') + 1, name_end));
-  return TaskStat{
-      .state = text[name_end + 2],
-      .dying = (field(9) & (kExiting | kSignaled)) != 0 || (field(31) & kKillPending) != 0,
-      .is_compiler = std::ranges::count(kCompilers, name) > 0,
-      .is_engine = std::ranges::count(kEnginePrograms, name) > 0,
-      .is_client = std::ranges::count(kContainerClients, name) > 0,
-      .is_monitor = name == "conmon",
-      .parent = static_cast<pid_t>(field(4)),
-      .minor_faults = field(10),
-      .major_faults = field(12),
-      .cpu_ticks = field(14) + field(15) + field(16) + field(17),
-      .threads = field(20),
-      .began_ticks = field(22),
-      .pages = field(24),
-      .wait_status = static_cast<int>(field(kLastField))};
+bool is_engine(const ProcessStat& stat) {
+  return std::ranges::count(kEnginePrograms, stat.name) > 0;
 }
 
 Descriptor open_in(int folder, const std::string& path) {
   return Descriptor(openat(folder, path.c_str(), O_RDONLY | O_CLOEXEC));
-}
-
-Result<TaskStat> read_stat(int folder, const std::string& path) {
-  const Descriptor file = open_in(folder, path);
-  if (file.get() < 0) return proc_failure();
-  return read_stat(file);
 }
 
 /// The names in a folder; with `type`, only the entries of that type.
@@ -195,12 +128,6 @@ void add_thread_states(pid_t pid, GroupUsage::Details& details) {
   }
 }
 
-std::uint64_t bytes_of_pages(std::uint64_t pages) {
-  return pages * static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
-}
-
-std::uint64_t resident_bytes(const TaskStat& stat) { return bytes_of_pages(stat.pages); }
-
 /// The part of the resident bytes that is backed by files or shared memory, such as mapped weights.
 std::uint64_t mapped_bytes(pid_t pid) {
   constexpr std::size_t kStatmBytesMax = 256;
@@ -209,22 +136,22 @@ std::uint64_t mapped_bytes(pid_t pid) {
   return pages.size() > 2 ? bytes_of_pages(leading_number(pages[2])) : UINT64_MAX;
 }
 
-std::optional<core::Duration> cpu_of_stopped(const std::map<pid_t, TaskStat>& stats) {
+std::optional<core::Duration> cpu_of_stopped(const std::map<pid_t, ProcessStat>& stats) {
   constexpr std::uint64_t kToolBytesMax = std::uint64_t{16} << 20U;
   std::uint64_t largest = 0;
-  for (const auto& [pid, stat] : stats) largest = std::max(largest, resident_bytes(stat));
+  for (const auto& [pid, stat] : stats) largest = std::max(largest, stat.resident_bytes);
   std::optional<core::Duration> cpu;
   for (const auto& [pid, stat] : stats) {
     if (stat.state == 'T' &&
-        (stat.is_engine || resident_bytes(stat) >= std::min(kToolBytesMax, largest / 4)))
+        (is_engine(stat) || stat.resident_bytes >= std::min(kToolBytesMax, largest / 4)))
       cpu = cpu.value_or(core::Duration{0}) + from_ticks(stat.cpu_ticks);
   }
   return cpu;
 }
 
-void drop_visitors(std::map<pid_t, TaskStat>& stats, pid_t main) {
+void drop_visitors(std::map<pid_t, ProcessStat>& stats, pid_t main) {
   std::map<pid_t, GroupMember> members;
-  for (const auto& [pid, stat] : stats) members[pid] = {stat.parent, resident_bytes(stat)};
+  for (const auto& [pid, stat] : stats) members[pid] = {stat.parent, stat.resident_bytes};
   for (const pid_t pid : visitors_among(members, main)) stats.erase(pid);
 }
 
@@ -262,7 +189,7 @@ std::optional<MainProcess> MainProcess::open(pid_t pid) {
 
 /// One thread stands for the process until it ends: a main thread may leave the others running.
 bool MainProcess::may_have_live_thread() {
-  const auto lives = [](const Result<TaskStat>& stat) {
+  const auto lives = [](const Result<ProcessStat>& stat) {
     return stat ? !stat->dying : stat.error().code != Code::NotFound;
   };
   if (thread_.get() >= 0 && lives(read_stat(thread_))) return true;
@@ -298,13 +225,10 @@ ProcessGroup::ProcessGroup(pid_t main, const std::string& name, core::UnitKind k
       root_(kind == core::UnitKind::Up ? parent_of(main) : main),
       is_container_(kind == core::UnitKind::Container) {
   if (kind == core::UnitKind::Up || kind == core::UnitKind::Command) return;
-  const std::string lines =
-      read_file(proc_folder(main) + "/cgroup", kProcFileBytesMax).value_or("");
-  for (const std::string_view line : split_at(lines, '\n')) {  // number:controllers:path
-    const std::size_t path = line.find(":/");
-    const std::size_t named = line.find(core::systemd_unit_of(name).name, path);
-    if (named == std::string_view::npos) continue;
-    const std::string group(line.substr(0, line.find('/', named)).substr(path + 1));
+  for (const auto& [controllers, path] : control_groups_of(main)) {
+    const std::size_t named = path.find(core::systemd_unit_of(name).name);
+    if (named == std::string::npos) continue;
+    const std::string group = path.substr(0, path.find('/', named));
     for (const char* root : kGroupRoots) {
       const std::vector<pid_t> members = members_of(root + group);
       if (std::ranges::find(members, main) == members.end()) continue;
@@ -354,7 +278,7 @@ std::uint64_t ProcessGroup::read_faulted_bytes() const {
 }
 
 struct ProcessGroup::Members {
-  std::map<pid_t, TaskStat> stats;
+  std::map<pid_t, ProcessStat> stats;
   bool complete = true;
   pid_t container_front = 0;  // a wrapped container's first process, if it has others
 };
@@ -364,7 +288,7 @@ ProcessGroup::Members ProcessGroup::members() const {
   Members found{.complete = pids.size() < kUnitProcessesMax};
   if (root_ != main_) std::erase(pids, root_);
   for (const pid_t pid : pids) {
-    const auto stat = read_stat(AT_FDCWD, proc_folder(pid) + "/stat");
+    const auto stat = stat_of(pid);
     if (stat) found.stats.emplace(pid, *stat);
     if (!stat && stat.error().code != Code::NotFound) found.complete = false;
   }
@@ -375,9 +299,10 @@ ProcessGroup::Members ProcessGroup::members() const {
 void ProcessGroup::add_container(Members& members, GroupUsage& usage) const {
   std::vector<ContainerProcess> containers;
   for (const auto& [pid, stat] : members.stats) {
-    if (!stat.is_client && !stat.is_monitor) continue;
+    const bool is_client = std::ranges::count(kContainerClients, stat.name) > 0;
+    if (!is_client && stat.name != "conmon") continue;  // Podman's monitor of a container
     const std::vector<std::string> words = arguments_of(pid);
-    if (stat.is_client) {
+    if (is_client) {
       if (std::ranges::find_first_of(words, kAttachingCommands) != words.end())
         usage.client = words;
     } else if (const auto flag = std::ranges::find(words, "-c"); words.end() - flag > 1) {
@@ -406,10 +331,10 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     if (pid == main_ || pid == found.container_front) usage.main_cpu += from_ticks(stat.cpu_ticks);
     usage.disk_reads += bytes_of_pages(stat.major_faults);
     add_disk_bytes(pid, usage);
-    usage.memory_bytes += resident_bytes(stat);
-    usage.mapped_bytes += std::min(mapped_bytes(pid), resident_bytes(stat));
-    usage.has_engine = usage.has_engine || (stat.is_engine && stat.state != 'Z');
-    usage.compiles = usage.compiles || (stat.is_compiler && stat.state != 'Z');
+    usage.memory_bytes += stat.resident_bytes;
+    usage.mapped_bytes += std::min(mapped_bytes(pid), stat.resident_bytes);
+    usage.has_engine = usage.has_engine || (is_engine(stat) && stat.state != 'Z');
+    usage.compiles = usage.compiles || (is_compiler(stat) && stat.state != 'Z');
     if (stat.state != 'Z' || stat.threads > 1) living.push_back(pid);
   }
   usage.stopped_cpu = cpu_of_stopped(found.stats);
