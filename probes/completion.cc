@@ -72,12 +72,26 @@ bool has_no_number(const json& data) {
   });
 }
 
-/// A line of an event stream, or of JSON; else the whole answer is one JSON text.
-bool is_streamed(std::string_view line) {
+bool is_event_field(std::string_view line) {
   constexpr std::array<std::string_view, 6> kFields{"data:",  "error:", ":",
                                                     "event:", "id:",    "retry:"};
-  return is_blank(line) || json::accept(line) ||
-         std::ranges::any_of(kFields, [&](auto field) { return line.starts_with(field); });
+  return std::ranges::any_of(kFields, [&](auto field) { return line.starts_with(field); });
+}
+
+/// A line of an event stream, or of JSON; else the whole answer is one JSON text.
+bool is_streamed(std::string_view line) {
+  return is_blank(line) || json::accept(line) || is_event_field(line);
+}
+
+/// Whether more events must follow, in the formats of Ollama, llama.cpp and TGI. Nothing: this
+/// event does not say.
+std::optional<bool> promises_more(const json& event) {
+  for (const char* name : {"done", "stop"}) {
+    const json* ends = at(event, {name});
+    if (ends != nullptr && ends->is_boolean()) return !ends->get<bool>();
+  }
+  if (!event.contains("generated_text")) return std::nullopt;
+  return event.at("generated_text").is_null();
 }
 
 }  // namespace
@@ -122,11 +136,30 @@ bool Completion::take(std::string_view bytes, core::Duration since) {
 void Completion::line(std::string_view text, core::Duration since) {
   std::string joined;
   const auto fields = gateway::fields_of_event(gateway::Framing::ServerSentEvents, text, joined);
-  if (!fields.data.empty()) text = fields.data;
-  if (fields.name == "error" && !fields.data.empty()) return failed(parse_json(text));
+  const bool is_field = is_event_field(text);
+  has_events_ = has_events_ || is_field;
+  if (is_blank(text)) return event_name_.clear();
+  if (text.starts_with("event:")) event_name_ = fields.name;
+  if (is_field) text = fields.data;
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with('\r') || text.ends_with(' ')) text.remove_suffix(1);
-  piece(text, since);
+  if (is_field && (fields.name == "error" || event_name_ == "error")) {
+    if (text.empty() && !error_.empty()) return;
+    const json said = parse_json(text);
+    const json* error = at(said, {"error"});
+    return failed(error != nullptr ? *error : said.is_discarded() ? json(text) : said);
+  }
+  if (!text.empty()) piece(text, since);
+}
+
+/// Named events, such as the pings of sse-starlette, may hold any text.
+void Completion::not_json(std::string_view text) {
+  constexpr std::size_t kWordBytesMax = 16;
+  const bool is_cut = text.starts_with('{');
+  if (!is_cut && !event_name_.empty() && event_name_ != "message") return;
+  const bool is_word = !is_cut && text.size() <= kWordBytesMax && !text.contains(' ') &&
+                       !lower_case(std::string(text)).contains("error");
+  (is_word ? has_word_ : garbled_) = true;
 }
 
 void Completion::piece(std::string_view text, core::Duration since) {
@@ -144,6 +177,7 @@ void Completion::piece(std::string_view text, core::Duration since) {
     aborted_ = true;
   }
   finished_ = finished_ || parts.ends_answer();
+  if (parts.malformed && one.is_discarded() && (has_events_ || any_)) not_json(text);
   const bool listed = one.is_array() && !one.empty() && one.front().is_object();  // TGI's
   if (!one.is_object() && !listed) return;
   if (const json* took = at(one, {"load_duration"}); took != nullptr && took->is_number_integer()) {
@@ -157,6 +191,7 @@ void Completion::piece(std::string_view text, core::Duration since) {
     if (std::string model = text_at(one, {name}); !model.empty()) model_ = std::move(model);
   }
   chosen_ = chosen_ || has_choices;
+  promises_more_ = promises_more(one).value_or(promises_more_);
   // Ollama's /v1/completions leaves out what a model thinks.
   raw_ = raw_ || (text_at(one, {"object"}) == "text_completion" &&
                   text_at(one, {"system_fingerprint"}) != "fp_ollama");
@@ -215,13 +250,26 @@ Completion::Result Completion::judge(int status, const std::string& question) {
   using core::Outcome;
   if (!kept_.empty()) line(std::exchange(kept_, {}), last_);
   if (auto told = error(status)) return *std::move(told);
+  if (!any_ && (garbled_ || has_word_)) {
+    return {Outcome::BadBody, "its stream is not JSON: for plain text, use an `http` probe"};
+  }
+  if (garbled_) return {Outcome::BadBody, "its stream has data that is not JSON"};
   if (bytes_ == 0 || (!any_ && finished_)) return {Outcome::BadBody, "the response is empty"};
   if (!any_) {
     return {Outcome::BadBody, "the response is no completion: is `request.path` right?", true};
   }
-  if (!finished_ && (chosen_ || tokens_ == 0)) return {Outcome::BadBody, "its response broke off"};
+  if (!finished_ && (chosen_ || promises_more_ || tokens_ == 0)) {
+    return {Outcome::BadBody, "its response broke off"};
+  }
   if (aborted_) return {Outcome::BadBody, "the engine aborted its response"};
   return judge_text(question);
+}
+
+bool Completion::is_broken_stream() const {
+  // TGI refuses a stream's request with an event that has no code.
+  const bool refused = error_.starts_with("Input validation error") ||
+                       gateway::failure_of(error_code_) == gateway::Failure::Request;
+  return !refused && (garbled_ || has_word_ || promises_more_ || (has_events_ && any_));
 }
 
 Completion::Result Completion::judge_text(const std::string& question) {

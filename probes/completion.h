@@ -44,6 +44,9 @@ class Completion {
   Result judge(int status, const std::string& question);
   /// The failure that the status or an error in the answer tells, if any.
   std::optional<Result> error(int status) const;
+  /// After a judge() that failed: the server began a stream, and its failure does not blame the
+  /// request.
+  bool is_broken_stream() const;
   /// Of an error in the answer; 0: none.
   int error_code() const { return error_code_; }
   /// Its first kTextMax bytes, and those of allow_echo().
@@ -57,6 +60,7 @@ class Completion {
 
  private:
   void line(std::string_view text, core::Duration since);
+  void not_json(std::string_view text);
   void piece(std::string_view text, core::Duration since);
   Result judge_text(const std::string& question);
   void failed(const nlohmann::json& error);
@@ -67,6 +71,8 @@ class Completion {
   std::size_t bytes_ = 0;
   std::size_t lines_ = 0;
   bool one_text_ = false;
+  bool has_events_ = false;  // it is a stream of server-sent events
+  std::string event_name_;   // of the one that is being read
 
   std::string text_;
   std::size_t text_max_ = kTextMax;
@@ -77,14 +83,17 @@ class Completion {
   std::optional<core::Duration> first_;  // of its tokens
   std::optional<core::Duration> load_duration_;
   core::Duration last_token_{0};
-  core::Duration gap_{0};   // the longest between two
-  bool aborted_ = false;    // by its finish reason
-  bool raw_ = false;        // it is plain text: each token is seen
-  bool chosen_ = false;     // it has `choices`, which say when they end
-  bool labels_ = false;     // a classifier's, which may be alike
-  bool any_ = false;        // something was a piece of an answer
-  bool finished_ = false;   // it said that it had written all
-  bool no_number_ = false;  // NaN, where a number should be
+  core::Duration gap_{0};       // the longest between two
+  bool aborted_ = false;        // by its finish reason
+  bool raw_ = false;            // it is plain text: each token is seen
+  bool chosen_ = false;         // it has `choices`, which say when they end
+  bool labels_ = false;         // a classifier's, which may be alike
+  bool any_ = false;            // something was a piece of an answer
+  bool finished_ = false;       // it said that it had written all
+  bool no_number_ = false;      // NaN, where a number should be
+  bool promises_more_ = false;  // its newest event says that it is not the last
+  bool has_word_ = false;       // an event is one word and no JSON, as a server's own [DONE]
+  bool garbled_ = false;        // an event is any other text that is no JSON
 };
 
 /// What a status other than 2xx says of the node, or of our question.

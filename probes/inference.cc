@@ -359,6 +359,7 @@ class InferenceProbe final : public Probe {
     // A node that only differs does not hang, so its idle model must be left to expire.
     if (look.agreement.differs) node_.record().canary_in_doubt = false;
     if (look.outcome == Outcome::WrongModel) look.host.text = with_declared(look);
+    look.broken_stream = look.outcome == Outcome::BadBody && search_ && answer_.is_broken_stream();
     add_timing(look);
     look.pace = pace();
     chooser_.ollama().add_cpu_fallback(look);

@@ -51,6 +51,7 @@ struct Look {
   bool skipped = false;  // these three as in core::Sample
   bool cached = false;
   std::vector<core::ProcessSample> processes{};
+  bool broken_stream = false;  // core::Sample::broken_stream
 };
 
 class Probe {

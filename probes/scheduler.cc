@@ -159,7 +159,8 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
       .skipped = look.skipped,
       .cached = look.cached,
       .untimed = is_canary(target.spec.question()) && !target.spec.asks_model(),
-      .processes = std::move(look.processes)};
+      .processes = std::move(look.processes),
+      .broken_stream = look.broken_stream};
   const core::Judgement judgement = on_sample_(sample);
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);

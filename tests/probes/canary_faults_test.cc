@@ -26,6 +26,28 @@ TEST_F(CanaryFaults, AnErrorOrNothingUnderStatus200IsABadBody) {
   }
 }
 
+TEST_F(CanaryFaults, ABrokenStreamAtAnOwnPathIsToldFromARefusal) {
+  options_["request.path"] = std::string("/generate");
+  const auto is_broken = [&](const std::string& body) {
+    Node& own = node("vllm", "ready");
+    own.on("POST /generate", {200, body});
+    const Look seen = probe(own);
+    EXPECT_NE(seen.outcome, Outcome::Pass) << body;
+    return seen.broken_stream;
+  };
+  for (const char* body :
+       {"data: {\"error\":{\"message\":\"CUDA error\",\"code\":500}}\n\ndata: [DONE]\n\n",
+        "{\"response\":\"7\",\"done\":false}\n", "data: seven\n\ndata: [DONE]\n\n"}) {
+    EXPECT_TRUE(is_broken(body)) << body;
+  }
+  for (const char* body :
+       {"data: {\"error\":{\"message\":\"no such field\",\"code\":400}}\n\n",
+        "data:{\"error\":\"Input validation error: no inputs\",\"error_type\":\"validation\"}\n\n",
+        R"({"error":"Unexpected endpoint"})", "data: {\"piece\":\"7\"}\n\n", "seven\nfour\n"}) {
+    EXPECT_FALSE(is_broken(body)) << body;
+  }
+}
+
 TEST_F(CanaryFaults, AnErrorUnderStatus200BlamesNoQuestionThatHasPassed) {
   Node& vllm = node("vllm", "ready");
   EXPECT_TRUE(ends(vllm, Outcome::Pass));

@@ -119,6 +119,39 @@ TEST(Completion, AnErrorWithinAnAnswerThatBeganWellIsAFailure) {
   EXPECT_EQ(all.result.detail, "an error in its response: EngineCore died");
 }
 
+const std::string kTriton = "data: {\"text_output\":\"7\"}\n\n";  // its streams have no last event
+
+TEST(Completion, ErrorsCutsAndTextThatIsNotJsonAreNoTokens) {
+  const std::pair<std::string, const char*> kEndings[] = {
+      {"event: error\ndata: {\"content\":\"CUDA\",\"message\":\"lost\"}\n\n", "response: lost"},
+      {"event: error\r\ndata: out of memory\r\n\r\n", "response: out of memory"},
+      {"event: error\n\n", "no reason given"},
+      {"data: {\"text_output\":\"4", "not JSON"},
+      {"data: Internal Server Error\n\ndata: [DONE]\n\n", "not JSON"},
+      {"data: [ERROR]\n\n", "not JSON"},
+      {"Traceback (most recent call last):\n", "not JSON"}};
+  for (const auto& [ending, detail] : kEndings) {
+    const Read all = read(kTriton + ending);
+    EXPECT_EQ(all.result.outcome, Outcome::BadBody) << ending;
+    EXPECT_TRUE(all.result.detail.contains(detail)) << all.result.detail;
+    EXPECT_EQ(all.readings.at("tokens"), core::Value(1.0)) << ending;
+  }
+  for (const char* cut :
+       {"{\"response\":\"7\",\"done\":false}\n", "data: {\"content\":\"7\",\"stop\":false}\n\n",
+        "data:{\"token\":{\"text\":\"7\"},\"generated_text\":null}\n\n"}) {
+    EXPECT_EQ(read(cut).result.detail, "its response broke off") << cut;
+  }
+}
+
+TEST(Completion, PingsAndAServersOwnLastWordAreNoFault) {
+  for (const char* more : {": keep alive\n\n", "event: ping\ndata: 2027-01-01 00:00:00\n\n",
+                           "id: 1\nretry: 100\ndata:\n\n", "data: [END]\n\n"}) {
+    const Read all = read(more + kTriton + more);
+    EXPECT_EQ(all.result.outcome, Outcome::Pass) << more << all.result.detail;
+    EXPECT_EQ(all.readings.at("tokens"), core::Value(1.0)) << more;
+  }
+}
+
 TEST(Completion, FullIsNotFaultyAndOurMistakesAreOurs) {
   for (const int status : {429, 503, 529})
     EXPECT_EQ(read("{}", status).result.outcome, Outcome::Full);

@@ -191,6 +191,7 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
   const auto preparing = sample.readings.find(kPreparing);
   now.preparing = preparing != sample.readings.end() && preparing->second == Value(true);
   now.bad_response = canary && outcome == Outcome::BadBody && sample.outcome == outcome;
+  now.broken_stream = now.bad_response && sample.broken_stream;
   const bool engine_moved = canary && sample.outcome == Outcome::Timeout &&
                             (outcome == Outcome::Full || outcome == Outcome::Crawls);
   const bool timed_out = outcome == Outcome::Timeout || probe.outcome == Outcome::Timeout;

@@ -193,7 +193,11 @@ bool is_not_taken(const State& state, const ServiceSpec& service, const NodeStat
   const auto [verdict, cause] = held->second;
   const bool errs =
       is_bad(verdict) && (cause == Outcome::BadStatus || has_bad_response(state, service, node));
-  return errs && !users_fail_at(state, service, node) && !canary_ever_passed(state, service);
+  // Out of traffic it could not return, if the canary is wrong after all.
+  const bool took_it = state.level >= kGateBrokenStreams && node.admin == Admin::InService &&
+                       quorum_finds(state, service, node, kCanary, &Findings::broken_stream);
+  return errs && !took_it && !users_fail_at(state, service, node) &&
+         !canary_ever_passed(state, service);
 }
 
 void watch_silence(const State& state, const ServiceSpec& service, NodeState& node) {

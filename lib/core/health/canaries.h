@@ -26,7 +26,7 @@ constexpr bool is_in_doubt(const CanaryStand& canary) {
 /// The canary has passed at a node of the service since it is as the spec has it.
 bool canary_ever_passed(const State& state, const ServiceSpec& service);
 /// The node answers its canary with an error, no node has ever passed it, and users do not fail:
-/// the engine does not take this question.
+/// the engine does not take this question. A stream that begins and then fails is no such refusal.
 bool is_not_taken(const State& state, const ServiceSpec& service, const NodeState& node);
 
 /// Sets NodeState::mute and mute_at.

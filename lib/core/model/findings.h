@@ -37,8 +37,9 @@ struct Findings {
   bool host_cause = false;    // a recent canary was slow, and the host showed a cause
   /// Of the probe `progress`: when its counters confirm a hang. Silence, with no length: never.
   std::optional<AppliedLimit> limit;
-  ActivityReport activity{};  // of the probe `process`
-  bool one_runner = false;    // with NoProgress: as StepFacts::one_runner
+  ActivityReport activity{};   // of the probe `process`
+  bool one_runner = false;     // with NoProgress: as StepFacts::one_runner
+  bool broken_stream = false;  // with `bad_response`: as Sample::broken_stream
   friend bool operator==(const Findings&, const Findings&) = default;
 };
 
@@ -50,6 +51,7 @@ void fields(Archive& ar, Findings& v) {
   since(ar, kGateStepTimes, v.limit, v.host_cause);
   since(ar, kGateActivity, v.activity);
   since(ar, kGateRunners, v.one_runner);
+  since(ar, kGateBrokenStreams, v.broken_stream);
 }
 
 }  // namespace fettle::core

@@ -156,5 +156,7 @@ inline constexpr std::uint32_t kGateAnyServer = 6;
 // Level 7: it has no release yet.
 /// A node's activity can say that only some of its GPUs work (model/activity.h).
 inline constexpr std::uint32_t kGateSomeGpusWork = 7;
+/// A canary whose stream fails degrades a node, also if it has never passed (health/canaries.h).
+inline constexpr std::uint32_t kGateBrokenStreams = 7;
 
 }  // namespace fettle::core

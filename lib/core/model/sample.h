@@ -78,6 +78,8 @@ struct Sample {
   bool cached = false;   // of a canary: its prompt may have been in the engine's cache
   bool untimed = false;  // of a canary: it may have waited behind any job, so it shows no speed
   std::vector<ProcessSample> processes{};  // of the probe `process`: those since its last sample
+  /// Of a canary with BadBody: the node accepted the request, and its stream failed.
+  bool broken_stream = false;
 };
 
 /// One observer's answer to one question about one node.

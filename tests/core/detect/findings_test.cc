@@ -121,6 +121,8 @@ TEST_F(Finds, WhetherAHealthPathThatTimesOutHasAcceptedTheConnection) {
 TEST_F(Finds, AnErrorInsideAResponse) {
   sees({.probe = "canary", .outcome = Outcome::BadBody});
   EXPECT_EQ(of(kCanary).findings, Findings{.bad_response = true});
+  sees({.probe = "canary", .outcome = Outcome::BadBody, .broken_stream = true});
+  EXPECT_TRUE(of(kCanary).findings.broken_stream);
 }
 
 TEST_F(Finds, ADeathWithinFiveSecondsOfACanaryThatHasNeverPassed) {

@@ -293,6 +293,16 @@ TEST_F(Status200, IsNoProofOfAGoodResponse) {
   EXPECT_EQ(verdict("a"), Verdict::Down);
 }
 
+TEST_F(NewFleet, ABrokenStreamDegradesANodeWhoseCanaryHasNeverPassed) {
+  say("a", kCanary, Verdict::Down, Outcome::BadBody, {.bad_response = true});
+  EXPECT_EQ(verdict("a"), Verdict::Healthy) << "it may only refuse the request";
+  say("a", kCanary, Verdict::Down, Outcome::BadBody, {.bad_response = true, .broken_stream = true});
+  story.live(minutes(30));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_FALSE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+}
+
 TEST_F(NewFleet, ANodeWithoutTheModelLeavesOnceAPeerShowsThatTheSpecIsRight) {
   say("a", kCanary, Verdict::Down, Outcome::WrongModel);
   EXPECT_FALSE(is_out("a"));
