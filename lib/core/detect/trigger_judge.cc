@@ -86,7 +86,11 @@ void TriggerJudge::read(const std::string& source, Values values, Time until) {
 }
 
 void TriggerJudge::probed(const Sample& sample, Time until) {
-  if (sample.host.life != 0) starts_ = !sample.host.start.served;
+  if (sample.host.life != 0) {
+    starts_ = !sample.host.start.served;
+    if (life_ != 0 && life_ != sample.host.life) await_conditions_anew();
+    life_ = sample.host.life;
+  }
   if (const auto age = reading_in<Duration>(sample.readings, "age");
       age && sample.probe == "process")
     process_began_ = sample.at - *age;
@@ -96,6 +100,20 @@ void TriggerJudge::probed(const Sample& sample, Time until) {
   values[prefix + "total"] = sample.latency;
   values[prefix + "result"] = std::string(to_string(sample.outcome));
   read(prefix, std::move(values), until);
+}
+
+/// A new process is stopped only for what has held for `for` in its own time. A condition on the
+/// process itself has ended with the old one.
+void TriggerJudge::await_conditions_anew() {
+  for (auto& [playbook, one] : triggers_) {
+    if (!one.condition || !one.watch.stops) continue;
+    one.firing.reset();
+    one.holds_since = kNever;
+    std::set<std::string> names;
+    one.condition->names(names);
+    if (std::ranges::any_of(names, [](const auto& name) { return name.starts_with("process."); }))
+      one.first_fired_at.reset();
+  }
 }
 
 void TriggerJudge::matched(const std::string& playbook, const std::string& line, WallTime at) {
@@ -129,6 +147,7 @@ void TriggerJudge::judge_condition(Watched& one, const Expression& condition, Ti
   });
   if (is_early || condition.value(lookup) != Value(true)) {
     one.holds_since = kNever;
+    one.first_fired_at.reset();
     return one.firing.reset();
   }
   one.holds_since = std::min(one.holds_since, now);
@@ -136,8 +155,9 @@ void TriggerJudge::judge_condition(Watched& one, const Expression& condition, Ti
       std::abs(wall.ms - one.fired_at.ms) < kFiresEveryMs)
     return;
   one.fired_at = wall;
+  one.first_fired_at = one.first_fired_at.value_or(wall);
   Firing& firing = one.firing.emplace(
-      wall,
+      *one.first_fired_at,
       shortened("`" + one.watch.trigger.when + "` holds: " + condition.values_in_words(lookup),
                 Firing::kTextBytesMax));
   for (const std::string& name : names) {
@@ -161,10 +181,8 @@ Firings TriggerJudge::judge(Time now, WallTime wall, const Zones& zones) {
     }
     const bool waits = wall.ms - one.waits_since.ms < kFiringLastsMs;
     if (waits && starts_ && wall.ms - one.fired_at.ms < kStartLastsMs) one.waits_since = wall;
-    if (one.watch.stops && one.firing && one.firing->at < started_) {
+    if (one.watch.stops && !one.condition && one.firing && one.firing->at < started_)
       one.firing.reset();
-      one.holds_since = kNever;
-    }
     if (one.watch.trigger.verdict == Trigger::Schedule)
       one.firing = newest_of_schedule(one.watch.trigger, wall, zones);
     if (one.condition) judge_condition(one, *one.condition, now, wall);

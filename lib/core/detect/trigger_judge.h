@@ -49,15 +49,20 @@ class TriggerJudge {
     std::set<std::string> unread;
     std::optional<Firing> firing;
     std::optional<Firing> next;  // of a line, until kFiresEveryMs have passed
+    /// Of a condition that has held since an earlier process. Its firing keeps this time, so a
+    /// restart that did not help is not repeated.
+    std::optional<WallTime> first_fired_at;
   };
 
   [[nodiscard]] Lookup readings(Time now) const;
+  void await_conditions_anew();
   void judge_condition(Watched& one, const Expression& condition, Time now, WallTime wall) const;
 
   std::map<std::string, Watched> triggers_;  // by playbook
   std::map<std::string, std::pair<Values, Time>> sources_;
   WallTime started_;
   std::optional<Time> process_began_;
+  std::uint64_t life_ = 0;  // HostReport::life
   bool starts_ = false;
 };
 

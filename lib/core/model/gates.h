@@ -158,5 +158,7 @@ inline constexpr std::uint32_t kGateAnyServer = 6;
 inline constexpr std::uint32_t kGateSomeGpusWork = 7;
 /// A canary whose stream fails degrades a node, also if it has never passed (health/canaries.h).
 inline constexpr std::uint32_t kGateBrokenStreams = 7;
+/// A `when` that outlasts its repair is a warning (repair/lasting_conditions.h).
+inline constexpr std::uint32_t kGateLastingConditions = 7;
 
 }  // namespace fettle::core

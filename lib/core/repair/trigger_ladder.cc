@@ -82,6 +82,10 @@ void update_given_up(Applying& ap, const std::string& name, const PlaybookSpec& 
                   "the trigger of " + playbook.name + " no longer waits for a run at " + name);
 }
 
+bool has_given_up(const State& state, const std::string& name, const std::string& playbook) {
+  return state.troubles.contains(ladder::warning_about(name, playbook));
+}
+
 void forget_given_up(Applying& ap, const std::string& name, const std::string& playbook) {
   close_trouble(ap, ladder::warning_about(name, playbook),
                 "the playbook " + playbook + " no longer applies to " + name);

@@ -17,6 +17,8 @@ bool is_outranked(const State& state, const std::string& name, const PlaybookSpe
 /// a run.
 void update_given_up(Applying& ap, const std::string& name, const PlaybookSpec& playbook,
                      const std::optional<Firing>& pending);
+/// That warning is open.
+bool has_given_up(const State& state, const std::string& name, const std::string& playbook);
 /// The playbook is no longer for this node.
 void forget_given_up(Applying& ap, const std::string& name, const std::string& playbook);
 

@@ -4,6 +4,7 @@
 #include "core/model/playbook_traits.h"
 #include "core/repair/failures.h"
 #include "core/repair/firings.h"
+#include "core/repair/lasting_conditions.h"
 #include "core/repair/limits.h"
 #include "core/repair/matching.h"
 #include "core/repair/observe_mode.h"
@@ -204,10 +205,13 @@ void consider_triggers(Applying& ap, const std::string& name) {
     present.insert(playbook.name);
     const auto firing = triggers::pending(ap.state, name, playbook);
     update_given_up(ap, name, playbook, firing);
+    update_lasting_condition(ap, name, playbook);
     if (firing) triggers::fire(ap, name, playbook, *firing);
   }
   for (const auto& [playbook, known] : std::as_const(ap.state).nodes.at(name).triggers) {
-    if (!present.contains(playbook)) forget_given_up(ap, name, playbook);
+    if (present.contains(playbook)) continue;
+    forget_given_up(ap, name, playbook);
+    forget_lasting_condition(ap, name, playbook);
   }
   std::erase_if(ap.state.nodes.at(name).triggers,
                 [&](const auto& one) { return !present.contains(one.first); });

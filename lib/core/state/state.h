@@ -84,7 +84,7 @@ enum class Trouble : std::uint8_t {
   Differs,     // a node's results differ, or those of most nodes of a service do
   Slow,        // a node has always been far slower than its peers, or all nodes have become slow
   Discovery,   // a service's nodes are not found, or one has vanished after it failed
-  GivenUp,     // a playbook has used up its attempts, and its trigger still fires
+  GivenUp,     // a playbook has used up its attempts or did not help, and its trigger still fires
   Losses,      // a model or a path of a service fails, or a share of its requests
 };
 constexpr Trouble enum_last(Trouble) { return Trouble::Losses; }

@@ -58,6 +58,24 @@ TEST_F(Fires, OnceForAConditionAndNotOnAStaleReading) {
   EXPECT_EQ(within(1h), 1U);
 }
 
+TEST_F(Fires, AgainAfterARestartOnlyForAConditionOnTheProcess) {
+  for (const std::string reading : {"own.value", "process.memory"}) {
+    judge = {};
+    TriggerSpec trigger;
+    trigger.verdict = Trigger::When;
+    trigger.when = reading + " > 5";
+    trigger.lasts = 1min;
+    judge.watch({{"restart", {trigger, true}}});
+    judge.read("", {{reading, 9.0}}, kNever);
+    judge.probed({.probe = "process", .host = {.life = 1}}, kNever);
+    EXPECT_EQ(within(2min), 1U);
+    const WallTime first = judge.judge(now, wall(), {}).at("restart").at;
+    judge.probed({.probe = "process", .host = {.life = 2}}, kNever);
+    EXPECT_EQ(within(1min), 0U) << "it has not held for a minute at the new process";
+    EXPECT_EQ(judge.judge(now, wall(), {}).at("restart").at == first, reading == "own.value");
+  }
+}
+
 TEST_F(Fires, OnceMoreForAllLinesThatCameTooSoon) {
   TriggerSpec trigger;
   trigger.verdict = Trigger::Log;

@@ -226,5 +226,76 @@ TEST(Firings, OneLineClimbsTheLadderAndItsEndIsTold) {
   EXPECT_TRUE(story.last_incident().resolved_at);
 }
 
+/// The host has run the playbook `p` once, with success, and still reports its firing.
+StopStory after_run_of(const PlaybookSpec& playbook) {
+  StopStory story = story_with({playbook});
+  story.fires("p");
+  story.works(seconds(6));
+  if (playbook.steps.front().action == kRestartUnit) {
+    story.ends(kRestartUnit);
+    story.all_say("a", Verdict::Healthy);
+  }
+  for (int i = 0; i < 60 && !is_over(story.last_run().state); ++i) story.works(seconds(1));
+  EXPECT_EQ(story.last_run().state, RunState::Succeeded) << story.last_run().reason;
+  return story;
+}
+
+int warnings_in(const StopStory& story) {
+  int count = 0;
+  for (const auto& [id, incident] : story.engine.state().incidents)
+    count += incident.reason.contains("did not help") ? 1 : 0;
+  return count;
+}
+
+TEST(LastingCondition, IsOneWarningThatEndsWithIt) {
+  StopStory story = after_run_of(triggered("p", Trigger::When, {program()}));
+  story.works(seconds(110));
+  EXPECT_EQ(warnings_in(story), 0);
+  EXPECT_EQ(story.due_alerts, Names{});
+  story.works(seconds(30));
+  ASSERT_FALSE(story.due_alerts.empty());
+  EXPECT_TRUE(story.last_incident().reason.contains("The playbook p did not help at a"));
+  story.works(hours(2));
+  EXPECT_EQ(story.engine.state().runs.size(), 1U) << "as the warning says";
+  EXPECT_EQ(warnings_in(story), 1);
+  EXPECT_FALSE(story.last_incident().resolved_at);
+  story.reports("m2", {});
+  EXPECT_TRUE(story.last_incident().resolved_at);
+}
+
+TEST(LastingCondition, GetsItsOwnForToEnd) {
+  PlaybookSpec playbook = triggered("p", Trigger::When, {program()});
+  playbook.trigger.lasts = minutes(10);
+  StopStory story = after_run_of(playbook);
+  story.works(minutes(9));
+  story.reports("m2", {});
+  story.works(hours(1));
+  EXPECT_EQ(warnings_in(story), 0);
+}
+
+TEST(LastingCondition, IsNoNewsOfIdleUsersOrOfAPlaybookThatOnlyWaits) {
+  PlaybookSpec unload = triggered("p", Trigger::When, {program()});
+  unload.trigger.when = "requests.idle > 1h";
+  for (const auto& playbook : {unload, triggered("p", Trigger::When, {pause_step(seconds(1))})}) {
+    StopStory story = after_run_of(playbook);
+    story.works(hours(1));
+    EXPECT_EQ(warnings_in(story), 0) << playbook.trigger.when;
+  }
+}
+
+TEST(LastingCondition, ThatComesBackTooSlowlyToUseUpItsAttemptsIsToldToo) {
+  PlaybookSpec playbook = triggered("p", Trigger::When, {kRestart});
+  playbook.trigger.lasts = minutes(30);
+  for (const Duration after : {minutes(31), minutes(60)}) {
+    StopStory story = after_run_of(playbook);
+    story.reports("m2", {});
+    story.works(after);
+    story.fires("p");
+    story.reports("m2", {});
+    EXPECT_EQ(story.engine.state().runs.size(), 2U);
+    EXPECT_EQ(warnings_in(story), after == minutes(31) ? 1 : 0);
+  }
+}
+
 }  // namespace
 }  // namespace fettle::core::stops_test
