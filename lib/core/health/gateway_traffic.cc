@@ -18,6 +18,8 @@ using Absence = GatewayTraffic::Absence;
 constexpr std::uint64_t kHourMs = 3'600'000;
 /// The usual rate is that of about this time.
 constexpr Duration kUsualOver = std::chrono::minutes(10);
+/// And of at least half so many requests, at all gateways together.
+constexpr std::uint64_t kUsualRequests = 100;
 /// One decision takes this time, and long enough to expect so many of the missing requests.
 constexpr Duration kWindowMin = std::chrono::seconds(30);
 constexpr std::uint64_t kExpectedMin = 5;
@@ -32,6 +34,37 @@ bool has_several(const State& state, const ServiceSpec& service) {
 std::uint64_t per_hour(std::uint64_t requests, Duration length) {
   constexpr std::int64_t kShortestMs = 1000;
   return requests * kHourMs / static_cast<std::uint64_t>(std::max(to_ms(length), kShortestMs));
+}
+
+/// A gateway that is counted for the first time joins the others' period.
+GatewayTraffic first_count(const State& state, const History& history) {
+  const bool joins = state.level >= kGateMovedTraffic && !history.gateways.empty();
+  return {.from = joins ? history.gateways.begin()->second.from : state.now};
+}
+
+/// Its counts no longer arrive, so its last rate is kept until an absence has measured that.
+bool is_out_of_date(const State& state, const std::string& host, const GatewayTraffic& traffic) {
+  return traffic.absence ? traffic.absence->window_from == Time{} : state.lost.contains(host);
+}
+
+/// Drops the older half of the period at all gateways at once, so that their rates add up to the
+/// service's. Users have left a gateway that had none in the newer half.
+void forget_old_requests(const State& state, History& history, const std::string& host) {
+  const GatewayTraffic& own = history.gateways.at(host);
+  if (is_out_of_date(state, host, own)) return;
+  const auto total = [&] {
+    std::uint64_t sum = 0;
+    for (const auto& [name, one] : history.gateways) sum += one.requests;
+    return sum;
+  };
+  while (state.now - own.from > kUsualOver && total() >= kUsualRequests) {
+    for (auto& [name, one] : history.gateways) {
+      if (is_out_of_date(state, name, one)) continue;
+      one.from = state.now - ((state.now - one.from) / 2);
+      const bool is_left = one.newest < one.from && one.requests >= 2 * kExpectedMin;
+      one.requests = is_left ? 0 : one.requests / 2;
+    }
+  }
 }
 
 void begin_window(Absence& absence, Time now) {
@@ -52,7 +85,8 @@ void measure_usual_rates(const History& history, GatewayTraffic& own, Time now) 
 }
 
 /// The traffic has reappeared if the others have gained half of it.
-void judge_window(State& state, const std::string& service, Absence& absence) {
+void judge_window(State& state, const std::string& service, GatewayTraffic& traffic) {
+  Absence& absence = traffic.absence.value();
   const std::uint64_t rate = per_hour(absence.elsewhere, state.now - absence.window_from);
   const Time from = std::exchange(absence.counted_to, state.now);
   if (2 * rate >= (2 * absence.others_per_hour) + absence.own_per_hour) {
@@ -60,6 +94,12 @@ void judge_window(State& state, const std::string& service, Absence& absence) {
     return;
   }
   absence.windows_returned = 0;
+  if (state.level >= kGateMovedTraffic) {
+    // No other gateway has counted the requests that it missed.
+    const auto missed_ms = static_cast<std::uint64_t>(to_ms(state.now - from));
+    traffic.requests += absence.own_per_hour * missed_ms / kHourMs;
+    traffic.newest = state.now;
+  }
   const History& history = state.histories.at(service);
   if (history.down_since) return;  // the whole service's downtime counts already
   std::uint64_t all_per_hour = absence.others_per_hour;
@@ -88,15 +128,16 @@ void watch_one(Applying& ap, const ServiceSpec& service, const std::string& host
   if (!down) {
     const bool has_counts = state.now - absence.window_from >= 3 * kGatewayCountsEvery;
     if (absence.own_per_hour > 0 && absence.due != kNever && (absence.missed || has_counts))
-      judge_window(state, service.name, absence);
-    traffic.from = std::min(traffic.from + (state.now - absence.since), state.now);
+      judge_window(state, service.name, traffic);
+    if (state.level < kGateMovedTraffic)
+      traffic.from = std::min(traffic.from + (state.now - absence.since), state.now);
     return traffic.absence.reset();
   }
   if (absence.due > state.now) return;
   if (absence.own_per_hour == 0) {
     measure_usual_rates(state.histories.at(service.name), traffic, state.now);
   } else {
-    judge_window(state, service.name, absence);
+    judge_window(state, service.name, traffic);
   }
   begin_window(absence, state.now);
   if (!state.troubles.contains(about_member(host)) || !state.lost.contains(host)) return;
@@ -120,12 +161,18 @@ void count_gateway_requests(Applying& ap, const std::string& service, const std:
                             std::uint64_t more) {
   if (!gateway_traffic::has_several(ap.state, *ap.service(service))) return;
   const Time now = ap.state.now;
-  auto& gateways = ap.state.histories.at(service).gateways;
-  const auto [entry, is_new] = gateways.try_emplace(host, GatewayTraffic{.from = now});
+  History& history = ap.state.histories.at(service);
+  auto& gateways = history.gateways;
+  const auto [entry, is_new] =
+      gateways.try_emplace(host, gateway_traffic::first_count(ap.state, history));
   if (is_new) return;  // it is not known in what time they came
   GatewayTraffic& own = entry->second;
-  while (!own.absence && now - own.from > gateway_traffic::kUsualOver) {
-    own = {.from = now - ((now - own.from) / 2), .requests = own.requests / 2};
+  if (ap.state.level >= kGateMovedTraffic) {
+    own.newest = now;
+    gateway_traffic::forget_old_requests(ap.state, history, host);
+  } else {
+    while (!own.absence && now - own.from > gateway_traffic::kUsualOver)
+      own = {.from = now - ((now - own.from) / 2), .requests = own.requests / 2};
   }
   own.requests += more;
   for (auto& [name, other] : gateways) {
@@ -141,7 +188,7 @@ void watch_gateway_traffic(Applying& ap, const ServiceSpec& service) {
   std::erase_if(gateways,
                 [&](const auto& one) { return !has_director(ap.state, service, one.first); });
   for (const auto& [host, asked] : history->second.asked)
-    gateways.try_emplace(host, GatewayTraffic{.from = ap.state.now});
+    gateways.try_emplace(host, gateway_traffic::first_count(ap.state, history->second));
   for (auto& [host, traffic] : gateways) gateway_traffic::watch_one(ap, service, host, traffic);
 }
 

@@ -1,6 +1,7 @@
 // Gateway traffic: one of a service's gateways is down, and others run. Its users are served only
 // if their requests reappear at the others, as behind a floating address. Otherwise its downtime
 // counts against availability, by its share of the requests, and the loss of its host is critical.
+// The gateways' usual rates cover one period, so a request counts once also if users have moved.
 // gateway_downtime.h covers the time in which all are down. Steps of apply().
 #pragma once
 

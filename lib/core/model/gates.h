@@ -160,5 +160,7 @@ inline constexpr std::uint32_t kGateSomeGpusWork = 7;
 inline constexpr std::uint32_t kGateBrokenStreams = 7;
 /// A `when` that outlasts its repair is a warning (repair/lasting_conditions.h).
 inline constexpr std::uint32_t kGateLastingConditions = 7;
+/// The usual rates of a service's gateways cover one period (health/gateway_traffic.h).
+inline constexpr std::uint32_t kGateMovedTraffic = 7;
 
 }  // namespace fettle::core

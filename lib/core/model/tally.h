@@ -67,6 +67,7 @@ struct GatewayTraffic {
   Time from;
   std::uint64_t requests = 0;  // since `from`
   std::optional<Absence> absence{};
+  Time newest;  // kGateMovedTraffic: when `requests` last grew
 };
 
 struct History {
@@ -105,6 +106,7 @@ void fields(Archive& ar, GatewayTraffic::Absence& v) {
 template <typename Archive>
 void fields(Archive& ar, GatewayTraffic& v) {
   ar(v.from, v.requests, v.absence);
+  since(ar, kGateMovedTraffic, v.newest);
 }
 template <typename Archive>
 void fields(Archive& ar, History& v) {

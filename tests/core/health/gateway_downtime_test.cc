@@ -177,6 +177,38 @@ TEST_F(LostHost, IsAWarningWithoutDowntimeIfItsRequestsReappear) {
   EXPECT_EQ(fares().sum.down_ms, 0U);
 }
 
+class MovedUsers : public LostHost {
+ protected:
+  /// The gateway on `host` is stopped for so many seconds, with these requests at the other.
+  void stops(const std::string& host, std::uint64_t at_other, int length) {
+    told().cannot_see(host, "the gateway is down", true);
+    requests(host == "m1" ? 0 : at_other, host == "m1" ? at_other : 0, length);
+    serves(host, {});
+  }
+};
+
+TEST_F(MovedUsers, CostNoDowntimeAtGatewaysThatStopInTurn) {
+  stops("m2", 4, 400);
+  stops("m1", 4, 100);
+  stops("m2", 4, 100);
+  EXPECT_EQ(fares().sum.down_ms, 0U);
+}
+
+TEST_F(MovedUsers, AreNotMissedAtAGatewayThatTheyLeftLongAgo) {
+  requests(1, 3, 600);
+  requests(4, 0, 1200);
+  stops("m2", 3, 100);
+  EXPECT_EQ(fares().sum.down_ms, 0U);
+}
+
+TEST_F(MovedUsers, WhoCannotMoveAreMissedAtEachStop) {
+  stops("m2", 1, 900);
+  const std::uint64_t first = fares().sum.down_ms;
+  requests(1, 3, 10);
+  stops("m2", 1, 100);
+  EXPECT_NEAR(double(fares().sum.down_ms - first), 75'000, 3000);
+}
+
 TEST_F(LostHost, WhoseNodesStillRespondHasNoDowntime) {
   told().loses("m2");
   requests(1, 0, 100);
