@@ -226,5 +226,21 @@ TEST(StopTable, StartOnTheSameGpu) {
            "protective forced drill"});
 }
 
+TEST(StopTable, AGuardAtAnotherNodeOfTheUnitSparesBothTheDrain) {
+  for (const bool is_open : {false, true}) {
+    Spec spec = unit_spec({"a", "b", "c", "d"});
+    spec.services[0].max_isolated = 2;
+    spec.services[0].nodes[1].unit = "a.service";
+    spec.playbooks = {pauses_and_restarts(Trigger::Schedule)};
+    spec.maintenance = {{.name = "night", .nodes = {"b"}}};
+    StopStory story(spec);
+    if (is_open) story.tell(command::WindowOpened{"night", hours(1)});
+    story.fires("p");
+    story.works(seconds(10));
+    EXPECT_EQ(std::ranges::count(story.performed, kIsolate, &Task::action), is_open ? 0 : 2);
+    EXPECT_EQ(story.was_stopped_by("p"), !is_open);
+  }
+}
+
 }  // namespace
 }  // namespace fettle::core::stop_table_test

@@ -16,6 +16,7 @@ const STORIES = {
   rule: 'core_stories_mutants',
   judge: 'core_judge_mutants',
   gateway: 'gateway_rules_mutants',
+  stops: 'stop_table_mutants',
 };
 const STORY_MS = 60_000;
 const ROOT = path.join(__dirname, '../../..');
