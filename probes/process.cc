@@ -62,7 +62,7 @@ class ProcessProbe final : public Probe {
                 knock_.stop();
                 held_knock_.stop();
               }),
-        starts_(context.loop) {
+        starts_(context.loop, context.host) {
     if (context.host == nullptr) return;
     processes_ = NodeProcesses::of(*context.host, target);
     if (processes_->parts().empty()) return;

@@ -117,6 +117,9 @@ void PartProcesses::ask_link() {
       return runtime_failed(unit.error());
     }
     command_ = unit->command;
+    ready_notice_.reset();
+    if (unit->ready_after > core::Duration{0})
+      ready_notice_ = {unit->ready_after, unit->only_main_notifies};
     if (std::exchange(invocation_, unit->invocation) != unit->invocation) start_began_.reset();
     if (unit->load == "not-found" && unit->pid == 0) {
       return runtime_failed({Code::NotFound, "there is no unit " + unit_ + " on this host"});

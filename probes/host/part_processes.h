@@ -12,6 +12,7 @@
 #include <optional>
 #include <string>
 
+#include "core/detect/activity/start_time.h"
 #include "core/detect/process_exit.h"
 #include "core/detect/stop_judge.h"
 #include "core/model/model.h"
@@ -67,6 +68,8 @@ class PartProcesses {
   [[nodiscard]] const std::string& unit() const { return unit_; }
   /// core::UnitFacts::command; empty for a container.
   [[nodiscard]] const std::vector<std::string>& command() const { return command_; }
+  /// Of a running unit. `by_server` says only that no other process than the main one may notify.
+  [[nodiscard]] std::optional<core::ReadyNotice> ready_notice() const { return ready_notice_; }
   [[nodiscard]] core::StopSign stop_sign() const { return stops_.sign(io::Loop::now()); }
   /// Its process has just ended, and its runtime is about to say whether on an order.
   [[nodiscard]] bool awaits_runtime() const { return awaits_runtime_; }
@@ -102,6 +105,7 @@ class PartProcesses {
   std::string unit_;
   core::Address address_;
   std::vector<std::string> command_;
+  std::optional<core::ReadyNotice> ready_notice_;
   std::unique_ptr<WrappedContainer> wrapped_;  // null until a client hides its container
   io::ContainerProcess included_;              // in the samples
   std::function<void()> changed_;

@@ -1,8 +1,10 @@
 #include "probes/host/start_reporter.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "core/model/container_name.h"
+#include "core/model/hang_limits.h"
 #include "io/host/start_recipe.h"
 #include "probes/host/node_processes.h"
 #include "probes/host/part_processes.h"
@@ -15,7 +17,10 @@ void StartReporter::begin_anew() {
   recipe_due_ = {};
   open_samples_ = 0;
   accepts_since_ = core::kNever;
-  port_taken_ = memory_kill_ = false;
+  port_taken_ = memory_kill_ = responded_ = before_engine_ = false;
+  adopted_.reset();
+  start_time_.reset();
+  took_ = {};
 }
 
 bool StartReporter::take(const NodeProcesses& processes, const core::ProcessSample& sample,
@@ -27,6 +32,11 @@ bool StartReporter::take(const NodeProcesses& processes, const core::ProcessSamp
   if (open_samples_ == 0 && sample.port_open) recipe_due_ = sample.at;
   if (sample.at >= recipe_due_ && read_recipe(processes))
     recipe_due_ = sample.port_open ? core::kNever : sample.at + kRecipeEvery;
+  const PartProcesses& first = *processes.parts().front();
+  const bool has_engine = first.state().usage.has_engine;
+  had_engine_ = had_engine_ || (has_engine && sample.port_open);
+  before_engine_ = had_engine_ && !has_engine && !sample.port_open;
+  seek_start_time(first, sample);
   if (sample.port_open) open_samples_ = std::min(open_samples_ + 1, kOwnerSamples);
   for (const auto& part : processes.parts()) {
     const auto activity = part->state().usage.activity.value_or(io::ProcessActivity{});
@@ -52,6 +62,22 @@ bool StartReporter::read_recipe(const NodeProcesses& processes) {
           [this, found] { recipe_ = *found; });
 }
 
+/// The age at which a process is first seen to serve overstates its start if it ran before Fettle,
+/// or if it loads its model for its first request.
+void StartReporter::seek_start_time(const PartProcesses& part, const core::ProcessSample& sample) {
+  const auto& main = part.state().main;
+  if (!main) return;
+  const bool is_old = 2 * (sample.at - main->began) > row_of(core::HangLimit::SpinningStart).length;
+  const bool adopted = *(adopted_ = adopted_.value_or(is_old));
+  const bool opens = sample.port_open && open_samples_ == 0;
+  const bool has_responded = std::max(sample.served_at, sample.canary_responded) > main->began;
+  const bool responds = has_responded && !std::exchange(responded_, true);
+  if (took_ > core::Duration{0} || !is_old || !(responds || (adopted && opens))) return;
+  start_time_.emplace(*host_, part, [this, adopted](core::Duration took, bool loads_on_demand) {
+    if (adopted || loads_on_demand) took_ = took;
+  });
+}
+
 void StartReporter::port_tried(core::Time at, bool accepts) {
   accepts_since_ = accepts ? std::min(accepts_since_, at) : core::kNever;
   port_taken_ = accepts && at - accepts_since_ >= core::ProcessExit::kServesFor;
@@ -62,7 +88,8 @@ core::StartReport StartReporter::report(const NodeProcesses& processes) const {
   return {.sight = sight_,
           .port_taken = !lives && port_taken_,
           .memory_kill = memory_kill_,
-          .recipe = recipe_};
+          .took = took_,
+          .recipe = {recipe_.command, before_engine_ ? 0 : recipe_.arguments}};
 }
 
 }  // namespace fettle::probes

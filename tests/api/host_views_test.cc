@@ -72,6 +72,20 @@ TEST_F(HostViews, OnlyDoctorSpeaksOfAGpuThatIsNotThere) {
   EXPECT_FALSE(doctor_at("gpu1").contains(" reads "));
 }
 
+TEST_F(HostViews, DoctorNamesTheLimitOfASpinningStartUntilAStartIsTimed) {
+  using std::chrono::minutes;
+  for (core::ServiceSpec& service : state_.spec.services)
+    service.probes.front().start_period = minutes(15);
+  node().start.good_took = minutes(300);
+  EXPECT_TRUE(doctor_at("gpu2").contains("chat-b that spins is restarted only after 15 minutes"));
+  node().start.good_took = minutes(4);
+  EXPECT_TRUE(doctor_at("gpu2").contains("only after 8 minutes"));
+  node().start.longest = minutes(4);
+  EXPECT_FALSE(doctor_at("gpu2").contains("spins"));
+  node().start = {.good_took = minutes(1)};
+  EXPECT_FALSE(doctor_at("gpu2").contains("spins"));
+}
+
 TEST_F(HostViews, DoctorNamesTheProbeThatCannotProbe) {
   hardware().blind = true;
   results_ = {{"system", {{Outcome::CannotProbe, 0}}, "reading /nfs hangs"}};

@@ -10,8 +10,10 @@
 #include "base/text.h"
 #include "core/detect/host_readings.h"
 #include "core/health/assignment.h"
+#include "core/health/starts.h"
 #include "core/health/votes.h"
 #include "core/model/host_probes.h"
+#include "core/state/time_words.h"
 #include "io/host/kernel_log_file.h"
 
 namespace fettle::api {
@@ -100,6 +102,21 @@ void add_notes(ordered_json& checks, const Backend& backend, const char* reading
   }
 }
 
+/// Empty unless a start that Fettle has not timed makes the limit of a spinning start longer.
+std::string untimed_start_note(const core::State& state, const std::string& name) {
+  constexpr core::Duration kTimedWithin = std::chrono::seconds(30);
+  const core::NodeState& node = state.nodes.at(name);
+  const core::Duration limit =
+      std::min(core::spinning_start_limit(node.start),
+               core::start_period_of(*core::find_service(state.spec, node.service)));
+  if (node.start.good_took <= node.start.longest + kTimedWithin ||
+      limit <= core::spinning_start_limit({}))
+    return "";
+  return "a start of " + name + " that spins is restarted only after " + core::in_words(limit) +
+         ". Fettle knows only that the last good start took at most " +
+         core::in_words(node.start.good_took) + ", and will time the next one";
+}
+
 }  // namespace
 
 std::vector<core::ProbeSpec> probes_for(const core::State& state, const core::NodeState& node) {
@@ -175,9 +192,12 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
                                    const LooksAt& results) {
   // By the probe's kind, whether it sees nothing, and why.
   std::map<std::tuple<std::string, bool, std::string>, std::vector<std::string>> nodes;
+  std::vector<HostCheck> checks;
   for (const auto& [name, node] : state.nodes) {
     const auto& hosts = core::lookers_from(node, core::From::Host);
     if (std::find(hosts.begin(), hosts.end(), self) == hosts.end()) continue;
+    if (std::string note = untimed_start_note(state, name); !note.empty())
+      checks.emplace_back().text = std::move(note);
     const std::vector<core::ProbeLooks> own = results(name);
     for (const core::ProbeSpec& probe : host_probes_for(state, node)) {
       const core::ProbeLooks* result = result_of(own, probe.name);
@@ -190,7 +210,6 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
       }
     }
   }
-  std::vector<HostCheck> checks;
   for (const auto& [key, names] : nodes) {
     const auto& [kind, nothing, why] = key;
     HostCheck& check = checks.emplace_back();

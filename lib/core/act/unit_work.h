@@ -38,6 +38,8 @@ struct UnitFacts {
   std::uint32_t restarts = 0;
   std::vector<std::string> command;  // of a unit's next start, with its variables unexpanded
   bool out_of_memory = false;        // its last run ended by a kill for memory
+  Duration ready_after{0};           // by the notice of a running unit of Type=notify; else zero
+  bool only_main_notifies = false;   // NotifyAccess=main
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);

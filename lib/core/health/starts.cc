@@ -162,6 +162,9 @@ void follow_headway(const State& state, const ServiceSpec& service, NodeState& n
     start.good_took = processes.took;
     if (!start.ordered) node.start_until = Time{};
   }
+  // A host may read the start's time from its log only later.
+  if (processes.served && state.level >= kGateShownStarts)
+    start.good_took = std::min(start.good_took, processes.took);
   start.served = processes.life != 0 && (start.served || processes.served);
   if (processes.served && processes.recipe != StartRecipe{}) start.good_recipe = processes.recipe;
 }

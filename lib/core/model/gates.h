@@ -162,5 +162,7 @@ inline constexpr std::uint32_t kGateBrokenStreams = 7;
 inline constexpr std::uint32_t kGateLastingConditions = 7;
 /// The usual rates of a service's gateways cover one period (health/gateway_traffic.h).
 inline constexpr std::uint32_t kGateMovedTraffic = 7;
+/// A host may shorten the time of a good start after it has reported that (health/starts.h).
+inline constexpr std::uint32_t kGateShownStarts = 7;
 
 }  // namespace fettle::core

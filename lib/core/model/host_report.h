@@ -73,7 +73,7 @@ struct StartReport {
   bool port_taken = false;   // the node has no process, yet its port accepts connections
   bool memory_kill = false;  // a process of the host was killed for memory during the start
   bool served = false;       // it has served a request, or without a canary its health path
-  Duration took{0};       // its age when it was first seen to serve, so its start took at most this
+  Duration took{0};       // at most: its age when it was first seen to serve, or what its log shows
   bool advances = false;  // it has loaded, downloaded or compiled within kIdleStartFor
   Duration spun{0};       // for how long it has not, rounded down; zero below kIdleStartFor
   StartRecipe recipe{};

@@ -103,20 +103,27 @@ void ContainerApi::events(core::WallTime since, std::function<void(const Contain
           });
 }
 
-std::string ContainerApi::log_path(std::size_t lines, core::WallTime since) const {
+std::string ContainerApi::log_path(const std::string& lines, core::WallTime since) const {
   const std::string from = since.ms == 0 ? ""
                                          : "&since=" + std::to_string(since.ms / 1000) + "." +
                                                std::to_string(1000 + (since.ms % 1000)).substr(1);
-  return "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + std::to_string(lines) + from;
+  return "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + lines + from;
 }
 
 void ContainerApi::stamped_log(std::size_t lines, core::WallTime since, Done<std::string> done) {
-  request("GET", log_path(lines, since) + "&timestamps=1", kRespondsWithin, std::move(done));
+  request("GET", log_path(std::to_string(lines), since) + "&timestamps=1", kRespondsWithin,
+          std::move(done));
+}
+
+void ContainerApi::stamped_log_between(core::WallTime since, core::WallTime until,
+                                       Done<std::string> done) {
+  const std::string end = "&timestamps=1&until=" + std::to_string(until.ms / 1000);
+  request("GET", log_path("all", since) + end, kRespondsWithin, std::move(done));
 }
 
 void ContainerApi::log(std::size_t lines, core::WallTime since,
                        Done<std::vector<std::string>> done) {
-  request("GET", log_path(lines, since), kRespondsWithin,
+  request("GET", log_path(std::to_string(lines), since), kRespondsWithin,
           [done = std::move(done)](const Result<std::string>& body) {
             if (!body) return done(std::unexpected(body.error()));
             done(parse_container_log(*body));

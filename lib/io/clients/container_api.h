@@ -35,6 +35,8 @@ class ContainerApi {
   void log(std::size_t lines, core::WallTime since, Done<std::vector<std::string>> done);
   /// The same, as a body for parse_stamped_log().
   void stamped_log(std::size_t lines, core::WallTime since, Done<std::string> done);
+  /// The same for all lines of that time.
+  void stamped_log_between(core::WallTime since, core::WallTime until, Done<std::string> done);
   /// `verb`: `start`, `stop` or `restart`. The runtime kills what has not stopped after
   /// `kill_after`. Refused: it was not carried out. With another error, it may have been.
   void order(const std::string& verb, core::Duration kill_after, Done<void> done);
@@ -51,7 +53,7 @@ class ContainerApi {
   [[nodiscard]] const std::string& socket() const { return sockets_[at_]; }
 
  private:
-  [[nodiscard]] std::string log_path(std::size_t lines, core::WallTime since) const;
+  [[nodiscard]] std::string log_path(const std::string& lines, core::WallTime since) const;
   void find(Done<Container> done);
   void list_where(const std::string& query, Done<std::vector<ListedContainer>> done);
   void inspect_at(const std::string& name_or_id, Done<Container> done);

@@ -31,6 +31,7 @@ struct Moments {
   std::uint64_t began = 0;    // its main process
   std::uint64_t ended = 0;    // the same
   std::uint64_t stopped = 0;  // it left the active state
+  std::uint64_t active = 0;   // it entered that
 };
 
 /// What one property says; those that are not named here are passed over.
@@ -38,6 +39,7 @@ struct Properties {
   core::UnitFacts facts;
   Moments moments;
   std::string file_state;  // `enabled`, `disabled`, `static`
+  std::string type, notify_access;
   std::uint32_t control_pid = 0;
   std::int32_t end_code = 0;
   std::int32_t end_status = 0;
@@ -53,6 +55,9 @@ struct Properties {
     if (name == "ExecMainStartTimestampMonotonic") return moment(reply, moments.began);
     if (name == "ExecMainExitTimestampMonotonic") return moment(reply, moments.ended);
     if (name == "ActiveExitTimestampMonotonic") return moment(reply, moments.stopped);
+    if (name == "ActiveEnterTimestampMonotonic") return moment(reply, moments.active);
+    if (name == "Type") return text(reply, type);
+    if (name == "NotifyAccess") return text(reply, notify_access);
     if (name == "InvocationID") return invocation(reply);
     if (name == "ExecStart") return command(reply);
     if (name == "Job") return job(reply);
@@ -75,6 +80,9 @@ struct Properties {
     facts.out_of_memory = facts.result == "oom-kill";
     facts.stop_command = control_pid != 0;
     facts.enabled = file_state.starts_with("enabled");
+    if (type.starts_with("notify") && facts.active == "active" && moments.active > moments.began)
+      facts.ready_after = std::chrono::microseconds(moments.active - moments.began);
+    facts.only_main_notifies = notify_access == "main";
     if (end_code == CLD_EXITED) facts.end = "exit code " + std::to_string(end_status);
     if (end_code == CLD_KILLED || end_code == CLD_DUMPED) {
       facts.end = "killed by signal " + std::to_string(end_status);

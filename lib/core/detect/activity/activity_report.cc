@@ -168,7 +168,9 @@ void NodeActivity::add_start(Sample& sample) {
   start.served = life_.served_at != kNever;
   if (start.served && !life_.start_took)
     life_.start_took = reading_in<Duration>(sample.readings, "age");
-  if (start.served) start.took = life_.start_took.value_or(kReportedMax);
+  const Duration shown = start.took > Duration{0} ? start.took : Duration::max();  // by its log
+  start.took =
+      start.served ? std::min(life_.start_took.value_or(kReportedMax), shown) : Duration{0};
   if (start.served || !last().may_start) return;
   const Time prepared_at = life_.usage.prepared_at();
   start.advances = prepared_at != Time{} && now - prepared_at < kIdleStartFor;

@@ -332,6 +332,17 @@ TEST(SpinningStart, ItNeedsAGoodStartOfTheSameProgramFlagsAndModel) {
   EXPECT_EQ(spin_until_restart(adopted), 14 * 60);
 }
 
+TEST(SpinningStart, TheTimeThatAHostFindsInTheLogReplacesTheAgeOfTheProcess) {
+  Host host(slow_starters({"a"}));
+  host.start.served = true;
+  for (const Duration took : {Duration{hours(5)}, Duration{seconds(150)}}) {
+    host.start.took = took;
+    host.reports();
+  }
+  crash_after_good_start(host, hours(6));  // a new fettled has not read the log yet
+  EXPECT_EQ(spin_until_restart(host), 300);
+}
+
 TEST(LongStart, TheAlertSaysHowLongAWatchedStartTook) {
   Host host(slow_starters({"a"}));
   host.crashes();
