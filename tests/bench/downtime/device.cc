@@ -204,7 +204,8 @@ class LaterHang {
   }
 
   void woke_thread() {
-    if (wakeups_left_ == 0 || --wakeups_left_ > 0) return;
+    if (wakeups_left_ == 0) return;
+    if (--wakeups_left_ > 0) return;
     pass_time(DeviceClock::now(), std::chrono::days(1), read_device().cpu_share, Gpu::Works);
   }
 
