@@ -44,8 +44,9 @@ void Forecasts::delivered(const core::Alert& alert) {
   const core::Time by = promised_in(alert.text, play_.now());
   if (by == core::kNever || forecast.node.empty()) return;
   // A restart that is under way may have failed again before the next check().
-  const bool is_true = by == play_.now() && nodes_.at(node_index(forecast.node))->is_starting();
-  if (!is_true) forecast.broken_at = by + kForecastSlack;
+  const bool is_under_way = nodes_.at(node_index(forecast.node))->is_starting() ||
+                            being_restarted_.contains(forecast.node);
+  if (by != play_.now() || !is_under_way) forecast.broken_at = by + kForecastSlack;
 }
 
 void Forecasts::restarts(const std::string& node) {
@@ -56,6 +57,10 @@ void Forecasts::restarts(const std::string& node) {
 }
 
 void Forecasts::check(const core::State& state) {
+  being_restarted_.clear();
+  for (const auto& [name, node] : state.nodes) {
+    if (is_being_restarted(state, name)) being_restarted_.insert(name);
+  }
   for (auto& [page, forecast] : forecasts_) {
     if (forecast.broken_at == core::kNever) continue;
     if (!forecast.denies) {

@@ -2,6 +2,8 @@
 // against what then happens to the nodes. A later message of the same alert replaces a forecast.
 #pragma once
 
+#include <set>
+
 #include "core/state/state.h"
 #include "tests/sim/fleets/node.h"
 #include "tests/sim/fleets/play.h"
@@ -28,6 +30,7 @@ class Forecasts {
   Play& play_;
   const Nodes& nodes_;
   std::map<std::optional<IncidentId>, Forecast> forecasts_;  // by alert
+  std::set<std::string> being_restarted_;                    // at the last check()
 };
 
 }  // namespace fettle::sim::fleets
