@@ -45,9 +45,18 @@ class EngineProbe final : public Probe {
       report(with_users(std::move(look)));
     };
     if (!gate_) return slots_ ? read_runners(timeout, done) : read(timeout, done, "");
-    gate_->pass(timeout, done, [this, done, end = io::Loop::now() + timeout](const auto& query) {
+    const core::Time began = io::Loop::now();
+    const auto open = [this, done, end = began + timeout](const auto& query) {
       slots_ ? read_slots(end, done, query) : read(end - io::Loop::now(), done, query);
-    });
+    };
+    // A hang may hold the lock that /props needs too, which shows the same as silent slots.
+    const auto silent = [this, done, began] {
+      const bool has_work = slots_->needs_reading();
+      if (has_work) slots_->unanswered();
+      done(with_slots(has_work, began));
+    };
+    const bool has_slots = slots_ && slots_->are_known();
+    gate_->pass(timeout, done, open, has_slots ? silent : std::function<void()>());
   }
 
  private:
@@ -87,12 +96,10 @@ class EngineProbe final : public Probe {
     return look;
   }
 
-  /// Idle slots give no heartbeat, and that of SGLang may move for its own health path.
+  /// The heartbeat of SGLang may move for its own health path.
   void note_bypass(core::Values& readings) {
     core::EngineCounters counters = core::EngineCounters::in(readings);
-    if (counters.heartbeat && !joined(wanted_[core::kHeartbeat]).contains("sglang"))
-      heartbeat_ = counters.heartbeat;
-    counters.heartbeat = heartbeat_;
+    if (joined(wanted_[core::kHeartbeat]).contains("sglang")) counters.heartbeat.reset();
     if (node_.shows_bypass(counters)) readings[core::kBypassed] = 1.0;
   }
 
@@ -190,7 +197,6 @@ class EngineProbe final : public Probe {
   std::optional<MetricsGate> gate_;  // for llama.cpp
   std::string query_;                // that `page_` asks with
   std::optional<MetricsPage> page_;
-  std::optional<double> heartbeat_;  // the newest
   bool gets_media_ = true;
   std::optional<NodeSlots> slots_;
   core::Values metrics_;  // the newest beside the slots; empty: they are off

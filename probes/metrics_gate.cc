@@ -10,11 +10,15 @@
 #include "probes/canary/model_list.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
+#include "probes/slots/slot_reader.h"
 
 namespace fettle::probes {
 
 MetricsGate::MetricsGate(const Target& target, ProbeContext& context)
-    : declared_(target.model.id), node_(target, context), asker_(target, context) {
+    : declared_(target.model.id),
+      node_(target, context),
+      patience_(context.loop),
+      asker_(target, context) {
   asker_.connection().set_keep(false);  // each open connection holds a thread of llama.cpp
   asker_.set_on_body([this](std::string_view bytes, core::Duration) {
     page_ += bytes;
@@ -22,31 +26,49 @@ MetricsGate::MetricsGate(const Target& target, ProbeContext& context)
   });
 }
 
-void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open) {
-  const auto ended = [this, done = std::move(done), open = std::move(open)](Look look) {
+void MetricsGate::pass(core::Duration timeout, Probe::Done done, Open open,
+                       std::function<void()> silent) {
+  ended_ = [this, done = std::move(done), open = std::move(open)](Look look) {
     if (look.outcome == core::Outcome::Pass) {
       return open(model_.empty() ? "" : "model=" + url_part(model_) + "&autoload=false");
     }
     if (look.outcome != core::Outcome::CannotProbe) look.outcome = core::Outcome::Nothing;
     done(std::move(look));
   };
-  const auto told = [this](const std::string& body) {
-    const nlohmann::json props = parse_json(body);
-    can_sleep_ = props.contains("is_sleeping");
-    const nlohmann::json& modalities = field(props, "modalities");
-    multimodal_ =
-        !modalities.is_object() || std::count(modalities.begin(), modalities.end(), true) > 0;
-    several_models_ = false;
-    if (text_field(props, "role") == "router") {
-      return get("/v1/models", [this](const std::string& list) { at_router(list); });
-    }
-    model_.clear();
-    if (field(props, "is_sleeping") != true) return open_unless_idle();
-    node_.record().sleeps = true;
-    idle_readings_ = 0;  // whoever wakes it has work for it
-    rest("the node sleeps");
+  if (silent && is_awake_) {
+    patience_.start(std::min(timeout / 2, SlotReader::kPatience),
+                    [this, silent = std::move(silent)] {
+                      ended_ = nullptr;
+                      silent();
+                    });
+  }
+  if (std::exchange(asking_, true)) return;
+  const auto ended = [this](Look look) {
+    asking_ = false;
+    if (look.outcome == core::Outcome::Timeout && patience_.active()) return;  // it stays silent
+    patience_.stop();
+    if (const auto report = std::exchange(ended_, nullptr)) report(std::move(look));
   };
-  asker_.begin(timeout, ended, [this, told] { get("/props", told); });
+  asker_.begin(timeout, ended,
+               [this] { get("/props", [this](const std::string& body) { take_props(body); }); });
+}
+
+void MetricsGate::take_props(const std::string& body) {
+  const nlohmann::json props = parse_json(body);
+  can_sleep_ = props.contains("is_sleeping");
+  const nlohmann::json& modalities = field(props, "modalities");
+  multimodal_ =
+      !modalities.is_object() || std::count(modalities.begin(), modalities.end(), true) > 0;
+  several_models_ = false;
+  if (text_field(props, "role") == "router") {
+    return get("/v1/models", [this](const std::string& list) { at_router(list); });
+  }
+  model_.clear();
+  if (field(props, "is_sleeping") != true) return open_unless_idle();
+  node_.record().sleeps = true;
+  idle_readings_ = 0;  // whoever wakes it has work for it
+  is_awake_ = false;
+  rest("the node sleeps");
 }
 
 void MetricsGate::get(const std::string& path, std::function<void(const std::string&)> then) {
@@ -65,6 +87,7 @@ void MetricsGate::at_router(const std::string& list) {
   });
   if (best == listed.models.end() || best->state != ListedModel::State::Loaded) {
     idle_readings_ = 0;
+    is_awake_ = false;
     return rest("no model is loaded and awake");
   }
   if (std::exchange(model_, best->id) != best->id) idle_readings_ = 0;
@@ -81,6 +104,7 @@ void MetricsGate::at_router(const std::string& list) {
 /// A single server does not tell whether it is set to sleep. So it is left alone once, for a time
 /// that holds a whole pause between two canaries.
 void MetricsGate::open_unless_idle(const std::set<std::string>& loaded) {
+  is_awake_ = true;
   if (!node_.policy().may_read_counters(!model_.empty(), node_.situation(loaded)))
     return rest("reading its metrics would keep a model from being unloaded");
   constexpr int kIdleReadingsBeforeTrial = 3;

@@ -19,8 +19,10 @@ class MetricsGate {
 
   MetricsGate(const Target& target, ProbeContext& context);
 
-  /// Calls `open` or, with nothing to see, `done`; never from within.
-  void pass(core::Duration timeout, Probe::Done done, Open open);
+  /// Calls `open` or, with nothing to see, `done`; never from within. If `silent` is set, it is
+  /// called instead once a server that was awake has not responded for SlotReader::kPatience. The
+  /// request then stays open for the next pass, since each one holds a thread of the server.
+  void pass(core::Duration timeout, Probe::Done done, Open open, std::function<void()> silent);
   /// Takes what the probe has read.
   void read(const core::Values& readings);
   /// By the last pass: the model may take pictures or sound, which a router does not say.
@@ -28,6 +30,7 @@ class MetricsGate {
   bool has_several_models() const { return several_models_; }
 
  private:
+  void take_props(const std::string& body);
   void get(const std::string& path, std::function<void(const std::string& body)> then);
   void at_router(const std::string& list);
   void open_unless_idle(const std::set<std::string>& loaded = {});
@@ -43,6 +46,10 @@ class MetricsGate {
   bool multimodal_ = true;
   bool several_models_ = false;
   std::optional<core::Time> trial_ends_;
+  bool is_awake_ = false;  // by its last response
+  bool asking_ = false;
+  Probe::Done ended_;  // of the present pass
+  io::Timer patience_;
   Asker asker_;
 };
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "core/detect/record/service_record.h"
 #include "core/detect/requests/users_say.h"
 #include "core/model/fingerprint.h"
 #include "core/model/host_report.h"
@@ -105,6 +106,8 @@ struct ProbeContext {
   std::function<void(const std::string& node)> doubted{};
   /// For the probes of nodes on this member's own host (probes/host/host_context.h). May be null.
   HostContext* host = nullptr;
+  /// What this member's judges have entered of the nodes' work.
+  std::shared_ptr<const core::WorkRecords> records = std::make_shared<core::WorkRecords>();
   /// Not set: no results are compared.
   std::function<core::AgreementHints(const std::string& node)> agreement{};
 };

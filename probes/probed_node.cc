@@ -4,6 +4,15 @@
 
 namespace fettle::probes {
 
+const core::WorkRecord& ProbedNode::work() const { return context_.records->of(service_, name_); }
+
+std::string ProbedNode::failing_model(const std::vector<std::string>& models) const {
+  const std::optional<std::uint64_t> hash = work().failing_model(io::Loop::now());
+  const auto found = std::ranges::find_if(
+      models, [&](const std::string& model) { return hash && core::names_model(*hash, model); });
+  return found == models.end() ? "" : *found;
+}
+
 core::NodeSituation ProbedNode::situation(const std::set<std::string>& loaded) const {
   core::NodeSituation node{.now = io::Loop::now(),
                            .hints = hints(),
@@ -11,7 +20,8 @@ core::NodeSituation ProbedNode::situation(const std::set<std::string>& loaded) c
                            .observers = record_->observers,
                            .canary_in_doubt = record_->canary_in_doubt,
                            .sleeps = record_->sleeps,
-                           .may_sleep = record_->can_sleep && !record_->program};
+                           .may_sleep = record_->can_sleep && !record_->program,
+                           .is_untimed = work().counters.steps.needs_canary()};
   const std::optional<std::uint64_t> next = node.users.activity.next_model;
   const auto is_next = [&](const std::string& model) {
     return core::names_model(next.value_or(0), model);
@@ -26,9 +36,9 @@ bool ProbedNode::shows_bypass(const core::EngineCounters& counters) const {
   if (!gateway.is_checked || record_->observers > 1) return false;
   const core::Time own = policy().own_work_until();
   const bool canary_left = record_->canary_in_doubt && !record_->canary_runs;
-  return record_->bypass.read(counters, std::max(own, gateway.used_at),
-                              canary_left || gateway.used_at > record_->bypass.read_at(),
-                              io::Loop::now());
+  const core::CounterRecord& before = work().counters;
+  return record_->bypass.read(counters, before, std::max(own, gateway.used_at),
+                              canary_left || gateway.used_at > before.read_at(), io::Loop::now());
 }
 
 }  // namespace fettle::probes

@@ -25,6 +25,10 @@ class ProbedNode {
 
   const std::string& name() const { return name_; }
   NodeRecord& record() const { return *record_; }
+  /// As of the samples before the present one.
+  const core::WorkRecord& work() const;
+  /// Of these, a model that has served there, and at which all users now fail. Empty: none.
+  std::string failing_model(const std::vector<std::string>& models) const;
   std::vector<ServiceMemory::Peer> peers() const { return context_.memory->peers(service_, name_); }
 
   core::CanaryHints hints() const {

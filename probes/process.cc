@@ -206,13 +206,9 @@ class ProcessProbe final : public Probe {
   }
 
   void add_work(core::ProcessSample& sample) const {
-    const core::UsersSay users = node_.users();
     sample.canary_waits = node_.record().canary_waits;
     sample.canary_responded = node_.record().canary_responded;
-    sample.requests_run = users.running > 0;
-    sample.requests_wait = users.unanswered > 0;
-    sample.served_at = users.activity.served_at;
-    sample.work = users.activity.work;
+    sample.requests_wait = node_.users().unanswered > 0;
     // A frozen server fails its health probe, so it gets no canary that could wait there.
     const core::CanaryHints hints = node_.hints();
     sample.work_reported = hints.has_work || (sample.stopped_cpu && hints.must_prove);

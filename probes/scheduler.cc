@@ -168,7 +168,9 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
   probes_[target.id]->want_details(judgement.needs.details);
   times_.finished(target, judgement, now());
   if (NodeRecord* record = records_[target.id].get()) {
-    record->policy.probed(target.spec.question(), sample, judgement, io::Loop::now());
+    const core::WorkRecord& work = context_.records->of(services_[target.id], target.node);
+    record->policy.probed(target.spec.question(), sample, judgement, work.counters,
+                          io::Loop::now());
     const bool has_news = canary || target.spec.from == core::From::Director;
     if (has_news &&
         record->policy.take_hurry(context_.users ? context_.users(target.node) : core::UsersSay{}))

@@ -99,10 +99,6 @@ void DirectorWatcher::divert_by(Diverter& diverter, Hurry hurry) {
   hurry_ = std::move(hurry);
 }
 
-core::OutageJudge* DirectorWatcher::outage_judge(const std::string& service) const {
-  return outages_ == nullptr ? nullptr : outages_->of(service);
-}
-
 /// A large service keeps its rest: there a poll is work for the load balancer.
 void DirectorWatcher::hasten(Watched& watched) {
   constexpr std::size_t kSmall = 64;
@@ -132,11 +128,11 @@ void DirectorWatcher::add_abandoned(std::vector<core::DirectorWatch>& watches) c
 /// Takes over what is to be looked at; a director whose options stay keeps its past.
 void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
   std::erase_if(watches, [](const core::DirectorWatch& watch) { return watch.kind.empty(); });
-  if (outages_ != nullptr) outages_->steers(watches);
   if (traffic_ != nullptr) traffic_->watch(watches);
   if (diverter_ != nullptr) add_abandoned(watches);
   std::map<std::string, Watched> wanted;
   Diverter::Servers diverted;
+  std::size_t kept = 0;
   for (core::DirectorWatch& watch : watches) {
     const std::string service = watch.service;
     const auto old = watched_.find(service);
@@ -145,8 +141,11 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
     Watched watched;
     if (same) {
       watched = std::move(old->second);
+      ++kept;
     } else if (auto director = directors::make(watch.kind, watch.options, context_)) {
       watched.director = std::move(*director);
+      if (old != watched_.end()) old->second.requests.record().forget_balancer();
+      watched.requests = core::UserRequests(records_);
       std::random_device random;
       watched.offers = core::EndOffers(std::uniform_int_distribution<std::uint64_t>()(random));
     } else {
@@ -176,7 +175,12 @@ void DirectorWatcher::watch(std::vector<core::DirectorWatch> watches) {
   }
   if (diverter_ != nullptr) diverter_->want(std::move(diverted));
   withdraw_from_unwanted(wanted);
+  for (const auto& [service, old] : watched_) {
+    if (!wanted.contains(service)) old.requests.record().forget_balancer();
+  }
+  const bool may_have_left = watched_.size() != kept;
   watched_ = std::move(wanted);
+  if (may_have_left) records_->forget_unused();
   watch_gateways();
   std::set<std::string> logs;
   for (const auto& [service, watched] : watched_) logs.insert(watched.log);
@@ -217,10 +221,7 @@ void DirectorWatcher::look_at(const std::string& service, Watched& watched, Inde
   // A gateway that starts without a list serves nobody until the next poll.
   const bool awaited = watched.gateway != nullptr && !watched.gateway->responds();
   const bool closely = watched.watch.closely || watched.requests.suspects() || awaited;
-  const core::OutageJudge* outage = outage_judge(service);
-  const bool needed =
-      watched.requests.needs_requests(now) || (outage != nullptr && outage->needs_requests(now));
-  const bool requests = needed && watched.requests_due <= now;
+  const bool requests = watched.requests.needs_requests(now) && watched.requests_due <= now;
   watched.looking = true;
   watched.due = now + (closely ? kCloselyEvery : kEvery);
   watched.director->survey(
@@ -270,16 +271,11 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
     view.downtime = gateway_downtime(survey);
+    const directors::ServiceList& list = watched.gateway->list();
+    watched.requests.record().parts.take_models(list.models, list.loaded);
   }
   if (traffic_ != nullptr)
     traffic_->polled(watched.watch, *watched.director, survey, watched.is_logged());
-  if (core::OutageJudge* outage = outage_judge(service); outage != nullptr) {
-    static const core::DirectorLook kFailed;
-    if (watched.gateway != nullptr)
-      outage->take_models(watched.gateway->list().models, watched.gateway->list().loaded);
-    outage->polled(watched.watch, survey ? *survey : kFailed, watched.is_logged(),
-                   watched.requests.suspicions().stalled, began);
-  }
   view.seen = applied;
   view.hung = watched.offers.reports();
   view.deaths = watched.deaths.reports(io::Loop::now());
@@ -342,13 +338,10 @@ core::UserRequests::Log DirectorWatcher::read_log(Watched& watched, const std::s
   return {.path = watched.log, .problem = logs_.read(**log)};
 }
 
-void DirectorWatcher::take_request(const std::string& service, Watched& watched,
-                                   const core::EndedRequest& request) {
+void DirectorWatcher::take_request(Watched& watched, const core::EndedRequest& request) {
   watched.deaths.heard(request, io::Loop::now());
   if (watched.requests.heard(request, io::Loop::now())) hasten(watched);
   call_probes(watched);
-  core::OutageJudge* outage = outage_judge(service);
-  if (outage != nullptr && watched.is_logged()) outage->ended(request, io::Loop::now());
 }
 
 void DirectorWatcher::heard(const std::string& log, std::string_view line) {
@@ -357,7 +350,7 @@ void DirectorWatcher::heard(const std::string& log, std::string_view line) {
     if (watched.log != log) continue;
     const auto request = watched.director->read_request(line);
     if (!request) continue;
-    take_request(service, watched, *request);
+    take_request(watched, *request);
     if (std::string mark = core::doctors_mark(line); !mark.empty()) watched.mark = std::move(mark);
   }
 }

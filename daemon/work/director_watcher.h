@@ -24,7 +24,6 @@
 #include "daemon/work/gateway/service_pruner.h"
 #include "daemon/work/gateway/uptime_file.h"
 #include "daemon/work/leaderless/own_view.h"
-#include "daemon/work/outage_watch.h"
 #include "daemon/work/request_logs.h"
 #include "daemon/work/traffic_watcher.h"
 #include "directors/director.h"
@@ -63,8 +62,8 @@ class DirectorWatcher {
   using Hurry =
       std::function<void(const std::string& node, core::Duration gap, core::Question which)>;
   void divert_by(Diverter& diverter, Hurry hurry);
-  /// Passes polls and logged requests on to `outages`, which outlives it.
-  void inform(OutageWatch& outages) { outages_ = &outages; }
+  /// Enters polls and requests in these records, which this host's other judges read.
+  void write_to(std::shared_ptr<core::WorkRecords> records) { records_ = std::move(records); }
   void inform(TrafficWatcher& traffic) { traffic_ = &traffic; }
   /// Tells the load balancers where their containers are. `addresses` outlives it.
   void follow(const ContainerAddresses& addresses) { addresses_ = &addresses; }
@@ -79,7 +78,8 @@ class DirectorWatcher {
   /// This member has the group's newest state. Until then it changes no list of the gateway.
   void caught_up();
   /// While there is no leader: what the gateways show, and how they are steered.
-  OwnView::Sights gateway_sights() const;
+  /// `outages`: OutageWatch::reports().
+  OwnView::Sights gateway_sights(const core::Texts& outages) const;
   void steer_by(const OwnView& view);
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);
@@ -122,7 +122,6 @@ class DirectorWatcher {
   void arm();
   void watch(std::vector<core::DirectorWatch> watches);
   void add_abandoned(std::vector<core::DirectorWatch>& watches) const;
-  core::OutageJudge* outage_judge(const std::string& service) const;
   void withdraw_from_unwanted(const std::map<std::string, Watched>& wanted);
   void follow_containers(Watched& watched, const core::DirectorWatch& watch);
   void hasten(Watched& watched);
@@ -135,8 +134,7 @@ class DirectorWatcher {
   static void note_abilities(Watched& watched, directors::Survey& survey);
   core::UserRequests::Log read_log(Watched& watched, const std::string& process);
   void heard(const std::string& log, std::string_view line);
-  void take_request(const std::string& service, Watched& watched,
-                    const core::EndedRequest& request);
+  void take_request(Watched& watched, const core::EndedRequest& request);
   // In gateway/watched_gateways.cc:
   void watch_gateways();
   void watch_gateway(const std::string& service, Watched& watched);
@@ -148,7 +146,7 @@ class DirectorWatcher {
   Report report_;
   Looked looked_;
   Diverter* diverter_ = nullptr;
-  OutageWatch* outages_ = nullptr;
+  std::shared_ptr<core::WorkRecords> records_ = std::make_shared<core::WorkRecords>();
   TrafficWatcher* traffic_ = nullptr;
   const ContainerAddresses* addresses_ = nullptr;
   Hurry hurry_;

@@ -16,13 +16,15 @@ Observer::Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed p
       first_sequence_(starts << kSequenceBits),
       report_(std::move(report)),
       probed_(std::move(probed)),
+      judge_(asks.records),
       resolver_(loop),
       scheduler_({.loop = loop,
                   .resolver = resolver_,
                   .users = std::move(asks.users),
                   .secrets = std::move(asks.secrets),
                   .doubted = std::move(asks.doubted),
-                  .host = asks.host},
+                  .host = asks.host,
+                  .records = asks.records},
                  [this](const core::Sample& sample) { return take(sample); }),
       teller_(loop) {
   loop.measure_lag();

@@ -30,6 +30,7 @@ class Observer {
     probes::Secrets secrets;
     std::function<void(const std::string& node)> doubted{};
     probes::HostContext* host = nullptr;  // outlives the observer
+    std::shared_ptr<core::WorkRecords> records = std::make_shared<core::WorkRecords>();
   };
 
   /// `starts` grows with each start of this member, so that its sequences never go back.

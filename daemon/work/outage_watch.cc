@@ -33,46 +33,8 @@ void OutageWatch::keep_in(io::Loop& loop, io::Worker& files, const std::string& 
 }
 
 void OutageWatch::probes(const std::vector<core::Watch>& watches) {
-  probed_.clear();
   errors_.clear();
-  for (const core::Watch& watch : watches) {
-    probed_[watch.node] = watch.service;
-    errors_.try_emplace(watch.service, watch.errors);
-  }
-  keep_judges();
-}
-
-/// It is called before every poll, and seldom has news.
-void OutageWatch::steers(const std::vector<core::DirectorWatch>& watches) {
-  const auto is_known = [this](const core::DirectorWatch& watch) {
-    const auto known = steered_.find(watch.service);
-    return known != steered_.end() && known->second == watch.servers;
-  };
-  if (watches.size() == steered_.size() && std::ranges::all_of(watches, is_known)) return;
-  steered_.clear();
-  for (const core::DirectorWatch& watch : watches) steered_[watch.service] = watch.servers;
-  keep_judges();
-}
-
-void OutageWatch::keep_judges() {
-  std::map<std::string, std::set<std::string>> nodes;  // by service
-  for (const auto& [node, service] : probed_) nodes[service].insert(node);
-  for (const auto& [service, servers] : steered_) {
-    for (const auto& [node, server] : servers) nodes[service].insert(node);
-  }
-  std::erase_if(judges_, [&](const auto& judge) { return !nodes.contains(judge.first); });
-  for (const auto& [service, names] : nodes) judges_[service].keep(names);
-}
-
-void OutageWatch::probed(const core::Sample& sample, core::Outcome counted) {
-  if (sample.from == core::From::Director) return;
-  const auto service = probed_.find(sample.node);
-  if (service != probed_.end()) judges_.at(service->second).probed(sample, counted);
-}
-
-core::OutageJudge* OutageWatch::of(const std::string& service) {
-  const auto judge = judges_.find(service);
-  return judge == judges_.end() ? nullptr : &judge->second;
+  for (const core::Watch& watch : watches) errors_.try_emplace(watch.service, watch.errors);
 }
 
 bool OutageWatch::judge(core::Time now) {
@@ -82,11 +44,17 @@ bool OutageWatch::judge(core::Time now) {
     return now - restored_at_ > (warns ? core::RequestLedger::kKeptFor : std::chrono::minutes(1));
   });
   std::map<std::string, std::string> reports;
-  for (auto& [service, judge] : judges_) {
+  std::erase_if(judges_, [&](const auto& one) { return !records_->services.find(one.first); });
+  for (const auto& [service, record] : records_->services.all()) {
+    if (record->nodes.all().empty()) {
+      judges_.erase(service);
+      continue;
+    }
+    core::OutageJudge& judge = judges_[service];
     if (const auto saved = saved_.extract(core::outage_key(service)))
       judge.resume(saved.mapped(), now);
-    judge.judge(now);
-    reports.merge(core::outage_facts(service, judge, errors_[service], now));
+    judge.judge(*record, now);
+    reports.merge(core::outage_facts(service, *record, judge, errors_[service], now));
   }
   reports.insert(saved_.begin(), saved_.end());
   if (std::exchange(reports_, reports) == reports) return false;

@@ -113,9 +113,7 @@ void TriggerWatcher::tick() {
   const core::Time now = io::Loop::now();
   if (now >= save_at_) save_positions();
   for (auto& [name, node] : nodes_) {
-    const core::OutageJudge* users = requests_.of(node.watch.service);
-    node.judge.read("requests.", users == nullptr ? core::Values{} : users->requests_at(name, now),
-                    core::kNever);
+    node.judge.read("requests.", records_.of(node.watch.service, name).readings(now), core::kNever);
     const core::Firings firings = node.judge.judge(now, io::Loop::wall_now(), zones_);
     if (std::exchange(node.firings, firings) != firings) fired_(name, firings);
     for (const auto& [path, log] : node.logs) {

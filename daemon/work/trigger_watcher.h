@@ -4,10 +4,10 @@
 #pragma once
 
 #include "actions/door.h"
+#include "core/detect/record/service_record.h"
 #include "core/detect/script_watch.h"
 #include "core/detect/trigger_judge.h"
 #include "daemon/work/log_positions.h"
-#include "daemon/work/outage_watch.h"
 #include "io/host/followed_file.h"
 #include "probes/host/host_context.h"
 
@@ -18,10 +18,10 @@ class TriggerWatcher {
   using Fired = std::function<void(const std::string& node, const core::Firings&)>;
 
   /// All outlive it.
-  TriggerWatcher(probes::HostContext& host, OutageWatch& requests, const core::AllowList& allow,
-                 Fired fired)
+  TriggerWatcher(probes::HostContext& host, const core::WorkRecords& records,
+                 const core::AllowList& allow, Fired fired)
       : host_(host),
-        requests_(requests),
+        records_(records),
         allow_(allow),
         fired_(std::move(fired)),
         positions_(host.settings().data_dir) {}
@@ -70,7 +70,7 @@ class TriggerWatcher {
   void save_positions();
 
   probes::HostContext& host_;
-  OutageWatch& requests_;
+  const core::WorkRecords& records_;
   const core::AllowList& allow_;
   Fired fired_;
   LogPositions positions_;

@@ -53,17 +53,16 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           [this](const core::Sample& sample, const core::Judgement& judgement) {
             directors_.probed(sample, judgement.counted);
             if (sample.skipped) return;
-            outages_.probed(sample, judgement.counted);
             causes_.probed(sample, judgement);
             triggers_.probed(sample);
           },
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
-           [this](const std::string& node) { directors_.doubted(node); }, &host_}),
+           [this](const std::string& node) { directors_.doubted(node); }, &host_, records_}),
       causes_(host_, parser, performer_.door(), config_.allow,
               std::bind_front(&Observer::diagnose, &observer_),
               std::bind_front(&Observer::gpu_failed, &observer_)),
-      triggers_(host_, outages_, config_.allow, std::bind_front(&Observer::fire, &observer_)),
+      triggers_(host_, *records_, config_.allow, std::bind_front(&Observer::fire, &observer_)),
       traffic_(director_context(), config_.self),
       directors_(director_context(), std::bind_front(&Work::ask_for_directors, this),
                  [this](std::map<std::string, core::DirectorView> views) {
@@ -73,7 +72,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       leaderless_(loop, open_alerts_, performer_,
                   {config_.self, config_.starts, config_.data_dir, config_.reserve,
                    std::bind_front(&Observer::opinions, &observer_),
-                   std::bind_front(&DirectorWatcher::gateway_sights, &directors_),
+                   [this] { return directors_.gateway_sights(outages_.reports()); },
                    std::bind_front(&DirectorWatcher::steer_by, &directors_),
                    std::bind_front(&Work::watch, this)}),
       at_hand_(loop, parser, sender_, std::bind_front(&Work::ask_for_needs, this),
@@ -106,7 +105,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
            },
        .was_reset = [this](const auto& uuids) { host_.shared<probes::Gpus>()->resume(uuids); }});
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
-  directors_.inform(outages_);
+  directors_.write_to(records_);
   directors_.keep_uptime_in(config_.data_dir);
   directors_.inform(traffic_);
   directors_.follow(addresses_);

@@ -19,6 +19,7 @@
 #include "daemon/work/held_file.h"
 #include "daemon/work/leaderless/leaderless.h"
 #include "daemon/work/observer.h"
+#include "daemon/work/outage_watch.h"
 #include "daemon/work/performer.h"
 #include "daemon/work/replica_reporter.h"
 #include "daemon/work/trigger_watcher.h"
@@ -138,7 +139,8 @@ class Work final : public api::Backend {
   HeldFile held_;
   Diverter diverter_;
   Performer performer_;
-  OutageWatch outages_;
+  std::shared_ptr<core::WorkRecords> records_ = std::make_shared<core::WorkRecords>();
+  OutageWatch outages_{records_};
   Observer observer_;
   CauseWatcher causes_;
   TriggerWatcher triggers_;

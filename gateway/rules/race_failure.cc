@@ -208,6 +208,7 @@ bool Race::would_harm(Time now) const {
     const bool may_live = server.is_reachable() && !server.judged().dead;
     const bool may_go_on = !server.is_stalled() || (may_live && silence < long_step_at(server));
     const bool doubles = (!stream_.has_tokens() || repeats) && server.may_prepare_beside(*attempt);
+    if (repeats && may_live && server.judged().prepares) return true;
     // A peer prepares a picture or a video anew, which may block its web server.
     const bool has_tried_peer = attempt->needs_preparing && !tried_.empty();
     if (has_tried_peer && may_live && silence < kPreparingMayTake) return true;

@@ -8,6 +8,7 @@
 #include "core/health/assignment.h"
 #include "core/health/canary_hints.h"
 #include "core/health/director_hosts.h"
+#include "core/health/shared_work.h"
 #include "core/repair/director_watches.h"
 #include "core/state/codec.h"
 #include "group/fallback.h"
@@ -35,6 +36,7 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
   for (const auto& [agent, facts] : agents) digests[agent] = 1;
   for (const core::ServiceSpec& service : state.spec.services) {
     core::ServiceResults results(state, service);
+    const std::vector<std::string> balancers = core::director_hosts(state, service);
     for (const core::NodeSpec& spec : service.nodes) {
       const core::NodeState& node = state.nodes.at(spec.name);
       const auto hints =
@@ -50,6 +52,8 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
         mix(digest->second, turn.of);
         mix(digest->second, turn.called ? 1 : 0);
         mix(digest->second, told);
+        mix(digest->second,
+            stable_hash(encode(core::work_elsewhere(state, balancers, spec.name, observer))));
       }
     }
     for (const std::string& host : hosts_with_director_watch(state, service)) {

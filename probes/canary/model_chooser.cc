@@ -226,13 +226,16 @@ void ModelChooser::at_router(const ModelList& list) {
 
 void ModelChooser::load_at_router(const ModelList& list) {
   node_.policy().slept();
+  const std::string failing = node_.failing_model(list.ids());
   const ListedModel* model = list.find(declared_.empty() ? last_ : declared_);
+  if (!failing.empty()) model = list.find(failing);
   // One that loads or sleeps has its place; another one might evict it.
   for (const auto state : {ListedModel::State::Sleeping, ListedModel::State::Loading}) {
     const auto found = std::ranges::find(list.models, state, &ListedModel::state);
     if (found != list.models.end() && (model == nullptr || model->state != state)) model = &*found;
   }
-  if (!node_.hints().must_prove) return client_.rest("no model is loaded and awake");
+  if (failing.empty() && !node_.hints().must_prove)
+    return client_.rest("no model is loaded and awake");
   if (model == nullptr) {
     return client_.give_up(core::Obstacle::NoModel,
                            "no model is loaded, and none is known to load: set `model: {id}`");

@@ -1,7 +1,8 @@
 // Happy path: /api/ps, again each second until a model is seen in use → /api/show → ask it with
 // the context that it was loaded with.
 // Otherwise: nothing is loaded or in use, or its options cannot be known → rest. A node that must
-// prove itself is asked all the same, and loads a model if it has none.
+// prove itself is asked all the same, and loads a model if it has none. So does one whose users all
+// fail at a model that has served there.
 #include "probes/canary/ollama_chooser.h"
 
 #include <algorithm>
@@ -86,9 +87,13 @@ void OllamaChooser::choose(ModelList on_disk, const io::HttpAnswer& running,
   }
   loaded_before_ = node_.record().served = loaded;
   if (models.empty()) {
-    if (!node_.hints().must_prove) return client_.rest("no model is loaded");
+    const std::string failing = node_.failing_model(on_disk_.ids());
+    if (failing.empty() && !node_.hints().must_prove) return client_.rest("no model is loaded");
+    if (!failing.empty() && !is_same_ollama_model(failing, last_.model))
+      last_ = {.model = failing, .load_options = spec_options_};
     const auto all = parse_running_models(running.body);
-    if (all && all->empty()) return load();
+    if (all && all->empty())
+      return load(failing.empty() && !declared_.empty() ? declared_ : last_.model);
     return client_.finish(core::Outcome::CannotProbe, "the loaded model was removed from its disk");
   }
   if (!loaded.contains(last_.model)) {
@@ -199,8 +204,7 @@ void OllamaChooser::watch(const io::HttpAnswer& running) {
   });
 }
 
-void OllamaChooser::load() {
-  std::string model = declared_.empty() ? last_.model : declared_;
+void OllamaChooser::load(const std::string& model) {
   if (gateway::has_ollama_cloud_tag(model)) return refuse_remote(model);
   if (on_disk_.find(model) == nullptr) {
     return client_.give_up(core::Obstacle::NoModel,

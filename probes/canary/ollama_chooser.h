@@ -54,7 +54,7 @@ class OllamaChooser {
   void watch(const io::HttpAnswer& running);
   bool is_in_use(const RunningModel& model, std::int64_t now_seconds) const;
   bool rests_after_reload(const std::string& model) const;
-  void load();
+  void load(const std::string& model);
   void refuse_remote(const std::string& model);
   void describe(RunningModel model, bool loads);
   void ask_loaded(const RunningModel& model, const ModelFacts& facts);

@@ -8,8 +8,9 @@ void PromptPrefix::add(Question& question, bool is_timed, const ModelChoice& cho
   question.uncached = choice.server == Server::LlamaCpp || choice.server == Server::LlamaRouter;
   int& unique = node.record().model(choice.model).unique_prompts;
   if (choice.loads) unique = 0;
-  const bool measures =
-      is_timed && !question.uncached && unique < core::InferencePolicy::kFirstCanaries;
+  const bool is_new =
+      unique < core::InferencePolicy::kFirstCanaries || node.work().counters.steps.needs_canary();
+  const bool measures = is_timed && !question.uncached && is_new;
   if (measures) ++unique;
   if (!reuses || measures || number_.empty())
     number_ = std::to_string(io::Loop::wall_now().ms) + (is_timed ? "0" : "1");

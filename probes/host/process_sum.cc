@@ -41,6 +41,16 @@ void add_other_devices(const PartProcesses::State& state, core::GpuUseSum& sum) 
   if (devices.other_device) sum.add_unused(GpuUse::Unknown);
 }
 
+std::uint64_t bytes_off_gpus(const io::GroupUsage& usage, const Gpus& gpus) {
+  const auto is_listed = [&](const std::vector<pid_t>& pids) {
+    return gpus.use_of(pids, false) != GpuUse::NoGpu;
+  };
+  if (!is_listed(usage.pids)) return 0;
+  std::uint64_t all = 0;
+  for (const auto& [pid, bytes] : usage.workers) all += is_listed({pid}) ? 0 : bytes;
+  return all;
+}
+
 }  // namespace
 
 bool holds_nvidia_device(const NodeProcesses& processes) {
@@ -67,6 +77,7 @@ core::ProcessSample sum_of_parts(const NodeProcesses& processes, const Gpus& gpu
     sum.io = sum.io && io && readable ? std::optional(*sum.io + *io) : std::nullopt;
     if (usage.pids.empty()) continue;
     add_part_usage(usage, sum);
+    sum.off_gpu_bytes += bytes_off_gpus(usage, gpus);
     add_other_devices(state, gpu);
     sum.gpu_neighbour |= state.devices.drm_neighbour;
     holds_gpu |= state.devices.drm != GpuUse::NoGpu;

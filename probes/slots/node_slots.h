@@ -33,6 +33,10 @@ class NodeSlots {
   /// model, or is empty.
   void read_node(const std::string& query, core::Duration timeout, Done done);
   void read_runners(core::Duration timeout, Done done);
+  /// The server has not responded to the request that precedes the one for its slots.
+  void unanswered() {
+    for (auto& [id, reader] : readers_) reader.unanswered();
+  }
   void skip(Done done) { timer_.start(core::Duration{0}, std::move(done)); }
 
   /// The last reading has the slots of every server.

@@ -25,6 +25,7 @@ class SlotReader {
   /// within. A new request connects with `socket`, if that is open.
   void read(core::Duration timeout, std::function<void()> done,
             io::Descriptor socket = io::Descriptor());
+  void unanswered() { progress_.unanswered(); }
   /// It is not known before the first good response, and after a bad one.
   [[nodiscard]] const core::SlotProgress& progress() const { return progress_; }
 

@@ -7,7 +7,7 @@ set(stories
   engine/discovery engine/spec_changes engine/usable engine/waking
   health/agreement health/canary health/gateway_downtime health/hangs health/host_reports
   health/liveness health/measurements health/outage_reports health/planned_stops
-  health/quiet health/safe_checks health/silence health/witness
+  health/quiet health/safe_checks health/shared_work health/silence health/witness
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
@@ -20,10 +20,10 @@ list(TRANSFORM stories APPEND _test.cc)
 
 file(GLOB judge_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS detect/requests/*_test.cc)
 fettle_test(request_judge_test SOURCES ${judge_tests} TIMEOUT 900)
-fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc lib/core/detect/outage/*.cc
+fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc lib/core/detect/record/*.cc lib/core/detect/outage/*.cc
   lib/core/detect/speed/*.cc lib/core/detect/footprint/*.cc lib/core/detect/depth_check.cc
   lib/core/detect/canary_speed.cc lib/core/detect/counted_requests.cc lib/core/detect/signals.cc
-  lib/core/detect/slot_progress.cc lib/core/detect/step_limit.cc
+  lib/core/detect/slot_progress.cc
   lib/core/detect/activity/*.cc lib/core/model/activity.cc
   lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc
   lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc

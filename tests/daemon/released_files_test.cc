@@ -43,7 +43,7 @@ TEST(ReleasedFiles, Baselines) {
 TEST(ReleasedFiles, Outages) {
   io::Loop loop;
   io::Worker files("files");
-  OutageWatch watch;
+  OutageWatch watch(std::make_shared<core::WorkRecords>());
   watch.keep_in(loop, files, kFolder);
   EXPECT_TRUE(watch.reports().at("outage/chat").starts_with("96 of 129 requests failed"));
 }

@@ -222,6 +222,22 @@ TEST_F(CanaryLoading, OllamasModelIsAskedOnlyWhileItIsInUse) {
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
 }
 
+TEST_F(CanaryLoading, OllamaLoadsAModelThatHasServedThereOnceAllItsUsersFail) {
+  Node& ollama = node("ollama", "ready");
+  ollama.on("GET /api/ps", {200, R"({"models":[]})"});
+  const auto records = std::make_shared<core::WorkRecords>();
+  context_.records = records;
+  core::ServedWork& work = records->services.join("chat")->nodes.join(ollama.name)->balancer.served;
+  const std::uint64_t model = stable_hash("tiny");
+  work.ended({.ending = core::Ending::Whole, .speaks = true, .model = model}, io::Loop::now());
+  for (std::uint64_t request = 1; request <= 5; ++request) {
+    EXPECT_TRUE(rests(ollama));
+    work.rescued({.model = model, .identity = request, .status = 500}, io::Loop::now());
+  }
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.last_body()["model"], "tiny:latest");
+}
+
 TEST_F(CanaryLoading, OllamaIsAskedWhileUsersWaitInVain) {
   Node& ollama = node("ollama", "ready");
   ollama.on("GET /api/ps", running(kInFiveMinutes));

@@ -70,6 +70,16 @@ TEST_F(Slots, OneRequestWaitsAtAServerThatDoesNotRespond) {
   EXPECT_EQ(slot_requests(one), 2);
 }
 
+TEST_F(Slots, StandAtAServerWhoseHangBlocksItsPropertiesToo) {
+  Node& one = node("llamacpp_newest", "writing", "engine");
+  const Look before = probe(one);
+  one.requests.clear();
+  one.on("GET /props", {FakeEngine::kSilence});
+  EXPECT_TRUE(probe(one).step.silent);
+  EXPECT_EQ(probe(one).readings, before.readings);
+  EXPECT_EQ(std::ranges::count(one.requests, "GET /props", &FakeEngine::Request::line), 1);
+}
+
 TEST_F(Slots, CountAlsoIfTheMetricsDoNotRespond) {
   Node& one = node("llamacpp_newest", "writing", "engine");
   one.on("GET /metrics", {FakeEngine::kSilence});

@@ -17,7 +17,7 @@ void DirectorWatcher::caught_up() {
   }
 }
 
-OwnView::Sights DirectorWatcher::gateway_sights() const {
+OwnView::Sights DirectorWatcher::gateway_sights(const core::Texts& outages) const {
   OwnView::Sights sights;
   for (const auto& [service, watched] : watched_) {
     if (watched.gateway == nullptr) continue;
@@ -27,9 +27,8 @@ OwnView::Sights DirectorWatcher::gateway_sights() const {
       if (std::ranges::binary_search(watched.requests.suspicions().stalled, server))
         sight.stalled.insert(node);
     }
-    if (outages_ == nullptr) continue;
-    const auto outage = outages_->reports().find(core::outage_key(service));
-    if (outage != outages_->reports().end()) sight.outage = outage->second;
+    const auto outage = outages.find(core::outage_key(service));
+    if (outage != outages.end()) sight.outage = outage->second;
   }
   return sights;
 }
@@ -104,10 +103,10 @@ bool DirectorWatcher::heard_report(const std::string& log, std::string_view line
   const std::string name = std::visit([](const auto& one) { return one.service; }, *report);
   const core::Time now = io::Loop::now();
   for (auto& entry : watched_) {
-    auto& [service, watched] = entry;
+    Watched& watched = entry.second;
     if (!reads_it(entry) || watched.gateway->name() != name) continue;
     if (const auto* attempt = std::get_if<gateway::AttemptReport>(&*report)) {
-      take_request(service, watched, directors::ended_request_of(*attempt, salt_));
+      take_request(watched, directors::ended_request_of(*attempt, salt_));
       watched.gateway->attempt_ended(*attempt);
       std::string mark = core::doctors_mark(attempt->origin.agent);
       if (!mark.empty()) watched.mark = std::move(mark);
@@ -117,7 +116,6 @@ bool DirectorWatcher::heard_report(const std::string& log, std::string_view line
     if (!request) continue;
     watched.requests.rescued(*request, now);
     watched.deaths.rescued(*request, now);
-    if (core::OutageJudge* outage = outage_judge(service)) outage->rescued(*request, now);
   }
   return true;
 }

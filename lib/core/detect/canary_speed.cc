@@ -81,7 +81,7 @@ void CanarySpeed::loaded(const std::string& name, double requests, std::uint32_t
   node.load = std::max(0.0, node.slowdown >= kCrawlsAt ? requests - observers : requests);
 }
 
-bool CanarySpeed::crawls(const Sample& sample) {
+bool CanarySpeed::crawls(const Sample& sample, const NodeConditions& conditions) {
   Node& node = nodes_[sample.node];
   Timing timing = timing_of(sample);
   const bool passed = timing.complete;
@@ -107,7 +107,7 @@ bool CanarySpeed::crawls(const Sample& sample) {
   node.crawls = theirs && sample.latency >= kCrawlsFrom && times >= node.judged.limit;
   const NodeConditions::Span span{sample.at - NodeConditions::kHostLag, sample.at + sample.latency};
   if (theirs && sample.latency >= kCrawlsFrom && times >= kSlowAt &&
-      node.conditions.host_cause(span) >= HostCause::Loading) {
+      conditions.host_cause(span) >= HostCause::Loading) {
     node.host_cause_until = span.to + kSlowRestartsAfter;
   }
   return node.crawls;
@@ -123,15 +123,15 @@ std::optional<Measurement> CanarySpeed::measurement(const std::string& node) con
   return found->second.judged;
 }
 
-void CanarySpeed::observe(const Question& question, const Sample& sample) {
+void CanarySpeed::observe(const Question& question, const Sample& sample,
+                          const NodeConditions& conditions) {
   Node& node = nodes_[sample.node];
   if (is_canary(question)) {
     newest_ = sample.at + sample.latency;
-    node.stuck.take(sample, node.conditions);
+    node.stuck.take(sample, conditions);
     if (sample.outcome == Outcome::Nothing) node.spell.rest();
-    return time_tokens(node, sample);
+    return time_tokens(node, sample, conditions);
   }
-  node.conditions.take(question, sample);
   const std::uint64_t life = question == kProcess ? sample.host.life : 0;
   const bool replaced = life != 0 && node.life != 0 && life != node.life;
   if (life != 0) node.life = life;
@@ -141,15 +141,15 @@ void CanarySpeed::observe(const Question& question, const Sample& sample) {
     node.spell.begin_anew();
     node.stuck = {};
   }
-  if (question == kProcess) node.spell.conclude(node.conditions, sample.at);
+  if (question == kProcess) node.spell.conclude(conditions, sample.at);
 }
 
-void CanarySpeed::time_tokens(Node& node, Sample sample) {
+void CanarySpeed::time_tokens(Node& node, Sample sample, const NodeConditions& conditions) {
   sample.readings.merge(sample.partial);
   const TimedSteps steps(sample);
   const bool passed = sample.outcome == Outcome::Pass;
-  const auto load = node.conditions.load(steps.span);
-  const Duration alone = node.conditions.alone_for(steps.span, !steps.are_tokens);
+  const auto load = conditions.load(steps.span);
+  const Duration alone = conditions.alone_for(steps.span, !steps.are_tokens);
   // Beside other requests, a timeout or a whole time may show only a long prompt or a queue.
   const bool shows_speed =
       steps.are_tokens ? passed || sample.outcome == Outcome::Timeout : passed && load == 0.0;
@@ -171,8 +171,11 @@ void CanarySpeed::time_tokens(Node& node, Sample sample) {
                       .span = {steps.sent, steps.span.to},
                       .load = passed || alone > Duration{0} ? load : std::nullopt,
                       .late = took >= kSlowRestartsAt * usual_whole};
-  // Tokens also seem slow if those of the baseline came through a buffer.
-  if (sample.latency >= kSlowFrom && (took >= 2 * usual_whole || !passed)) {
+  // Tokens also seem slow if those of the baseline came through a buffer. Only then does the whole
+  // time have to confirm them, for its baseline may include a queue.
+  constexpr Duration kBufferedBelow = std::chrono::milliseconds(5);
+  const bool is_unbuffered = steps.are_tokens && usual_at(0) >= seconds_in(kBufferedBelow);
+  if (sample.latency >= kSlowFrom && (is_unbuffered || took >= 2 * usual_whole || !passed)) {
     timing.times = seconds_in(step.took) / usual_at(0);
     timing.times_at_load =
         seconds_in(step.took) / usual_at(node.spell.excused_load(load.value_or(0)));

@@ -43,13 +43,13 @@ class CanarySpeed {
   /// canary of each of its `observers`, and those must not excuse its slowness.
   void loaded(const std::string& name, double requests, std::uint32_t observers);
   /// A canary that passed, or timed out while the engine worked. True: it crawls.
-  bool crawls(const Sample& sample);
+  bool crawls(const Sample& sample, const NodeConditions& conditions);
   /// Findings::host_cause. It outlasts the cause, since observers see a recovery one by one.
   [[nodiscard]] bool has_host_cause(const std::string& node) const;
   /// Of the newest canary, if the node crawls.
   [[nodiscard]] std::optional<Measurement> measurement(const std::string& node) const;
   /// Every sample of every probe, before crawls().
-  void observe(const Question& question, const Sample& sample);
+  void observe(const Question& question, const Sample& sample, const NodeConditions& conditions);
   [[nodiscard]] SpeedCheck check_of(const std::string& node) const;
   /// By node: why it needs a restart.
   [[nodiscard]] std::map<std::string, std::string> restarts() const;
@@ -74,7 +74,6 @@ class CanarySpeed {
     Measurement judged;  // by which it does or not
     std::uint32_t passed = 0;
     double fastest = 0;  // seconds
-    NodeConditions conditions;
     Time host_cause_until;
     SlowSpell spell;
     StuckState stuck;
@@ -89,7 +88,7 @@ class CanarySpeed {
   };
 
   [[nodiscard]] Peers<Node> peers_of(const std::string& node) const;
-  static void time_tokens(Node& node, Sample sample);
+  static void time_tokens(Node& node, Sample sample, const NodeConditions& conditions);
   [[nodiscard]] bool are_all_slow() const;
   [[nodiscard]] std::string warning_of(const std::string& name, const Node& node) const;
 

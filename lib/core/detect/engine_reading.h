@@ -18,6 +18,7 @@ inline constexpr const char* kAsleep = "asleep";
 inline constexpr const char* kGiven = "given";
 /// The counters have just shown users who bypass the load balancer (footprint/bypass_watch.h).
 inline constexpr const char* kBypassed = "bypassed";
+inline constexpr Duration kBypassLastsFor = std::chrono::minutes(10);
 /// Of the probe `process`: Findings::preparing.
 inline constexpr const char* kPreparing = "preparing";
 /// Of the probe `process`: the seconds that its threads waited for a core in the last second. From

@@ -85,13 +85,17 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
   if (probe == node.probes.end()) return {};
   if (taken.skipped) return {.counted = Outcome::Nothing, .seen = Outcome::Nothing};
   std::optional<Sample> read;
-  const ActivityNeeds needs =
-      probe->spec.kind == "process" ? signals_.processes(read.emplace(taken)) : ActivityNeeds{};
+  ActivityNeeds needs;
+  if (probe->spec.kind == "process") needs = signals_.processes(node.service, read.emplace(taken));
   const Sample& sample = read ? *read : taken;
   const Outcome ruled = probe->rules.outcome(sample);
   const std::string why = probe->rules.why(sample, ruled);
-  if (probe->spec.affects == Affects::None) return {.seen = ruled, .why = why};
+  if (probe->spec.affects == Affects::None) {
+    signals_.only_read(probe->spec.question(), sample);
+    return {.seen = ruled, .why = why};
+  }
   Outcome seen = signals_.outcome(node.service, probe->spec.question(), sample, ruled);
+  if (!read) needs = signals_.lacks(probe->spec.question(), sample);
   const bool loaded = is_under_load(node, *probe, sample, seen, loop_lag);
   if (loaded) seen = under_load(*probe, ruled, seen);
   // A node that says itself that it sleeps leaves no doubt, and neither does its kernel.
@@ -99,6 +103,7 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
       is_failure(seen) && seen != Outcome::Asleep && probe->spec.from != From::Host &&
       (loop_lag > kLoopLagMax || doubts_itself(found->first, node, *probe, sample));
   const Outcome outcome = doubtful ? Outcome::CannotProbe : seen;
+  signals_.counted(sample, outcome);
   const bool may_be_full = loaded && signals_.works(sample.node, ended(sample));
   const auto before = std::tuple(probe->grade, probe->outcome, probe->findings.frozen);
   const bool counted = count(*probe, sample, seen, outcome, may_be_full);

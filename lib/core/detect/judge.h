@@ -88,6 +88,10 @@ class Judge {
   /// A node that dies so soon after a canary may have died of it.
   static constexpr Duration kDiesWithin = std::chrono::seconds(5);
 
+  /// `records`: see Signals.
+  explicit Judge(std::shared_ptr<WorkRecords> records = std::make_shared<WorkRecords>())
+      : signals_(std::move(records)) {}
+
   /// Replaces what is watched. The counters of a (node, revision) that stays are kept.
   void watch(const std::vector<Watch>& watches);
 

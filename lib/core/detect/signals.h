@@ -2,10 +2,7 @@
 // Two things are asked in turn, told apart by what they ask about: an engine's own counters
 // (progress), and a canary, which is a question like a user's (quality).
 //
-// - No progress: the engine's heartbeat did not move for kStill, and each look in that time found
-//   work: requests that run or wait there, requests at this host's director of which the node
-//   answers none, or a canary that timed out; an engine's gauges may be stale. While it reads a
-//   long prompt its memory grows, and the heartbeat may rest (EngineCounters). Or, for kStuck:
+// - No progress: the engine's counters have stood still (CounterRecord) for kStill. Or, for kStuck:
 //   requests wait, none runs, and none uses memory. It lasts until the heartbeat moves, the process
 //   is gone or a canary gets a response: that the clients gave up, or that the counters cannot be
 //   read any more, is no good news.
@@ -26,19 +23,19 @@
 //
 // - Asleep: its engine says that it rests, as it was told to. Then a canary that fails is no news.
 //
-// A counter that is missing, or that a restart set back, says nothing. Pure; it has no clock.
+// It enters each sample in the node's WorkRecord, and judges by that. Pure; it has no clock.
 #pragma once
 
 #include <cstddef>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/detect/activity/node_activity.h"
 #include "core/detect/canary_speed.h"
-#include "core/detect/engine_counters.h"
-#include "core/detect/step_limit.h"
+#include "core/detect/record/service_record.h"
 #include "core/model/sample.h"
 #include "core/model/time.h"
 
@@ -52,23 +49,33 @@ class Signals {
   static constexpr Duration kCrawlsFor = std::chrono::seconds(30);
   static constexpr Duration kWorksFor = std::chrono::minutes(1);
 
+  /// `records`: those of this host, which its other judges share.
+  explicit Signals(std::shared_ptr<WorkRecords> records = std::make_shared<WorkRecords>())
+      : records_(std::move(records)) {}
+
   /// Forgets all other nodes.
   void watch(const std::vector<Watch>& watches);
   /// What the look counts as; `seen`: what it is by itself.
   Outcome outcome(const std::string& service, const Question& question, const Sample& sample,
                   Outcome seen);
+  /// Takes a sample of a probe that affects nothing.
+  void only_read(const Question& question, const Sample& sample);
+  /// After outcome(), with Judgement::counted.
+  void counted(const Sample& sample, Outcome counted);
+  /// What the node's probes must yet find out after this sample, so that a hang can be timed.
+  ActivityNeeds lacks(const Question& question, const Sample& sample) const;
   /// What the newest counters of the node prove.
   Findings frozen(const std::string& node) const;
   /// The reading of a node on this host, after processes().
-  const NodeActivity& activity(const std::string& node) const { return activities_.at(node); }
+  const NodeActivity& activity(const std::string& node) const {
+    return nodes_.at(node).activity.value();
+  }
   /// Findings::limit.
   std::optional<AppliedLimit> limit(const std::string& node) const;
   /// See NodeActivity::read().
-  ActivityNeeds processes(Sample& sample);
+  ActivityNeeds processes(const std::string& service, Sample& sample);
   /// See NodeActivity::gpu_failed().
-  void gpu_failed(const std::string& node) {
-    if (activities_.contains(node)) activities_.at(node).gpu_failed();
-  }
+  void gpu_failed(const std::string& node);
   /// The figures behind Crawls or NoProgress.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
                                          Outcome outcome) const;
@@ -82,48 +89,28 @@ class Signals {
   std::map<std::string, CanarySpeed>& speeds() { return speeds_; }
 
  private:
-  struct Rank {
-    EngineCounters counters;
-    std::optional<Time> moved;
-    std::optional<Time> still_since;  // with work
-  };
-  struct Engine {
-    EngineCounters counters;  // the newest with a heartbeat
-    double waiting = 0;
-    Time looked;
-    Time read_at, read_before;        // the newest two samples that passed
-    std::optional<Time> moves_since;  // the look before the newest that found it moved
-    std::optional<Time> still_since;  // with work
-    std::optional<Time> stuck_since;
-    std::optional<Time> moved;        // the newest sample that found it moved
-    std::optional<Time> health_late;  // its newest timeout
-    bool stood = false;               // it made no progress, and there is no good news since
-    bool owes_canary =
-        false;  // one has timed out, and the heartbeat has not moved since it was sent
-    bool asleep = false;
-    std::map<std::string, Rank> ranks;
-    StepLimit steps;
-    std::uint64_t life = 0;  // HostReport::life
-    bool hung = false;       // NodeActivity::hangs_by_counters()
+  struct Node {
+    std::string service;
+    std::shared_ptr<ServiceRecord> of_service;
+    std::shared_ptr<WorkRecord> record;
+    std::optional<NodeActivity> activity;  // if it runs on this host
+    std::optional<Options> options;        // of the probe that reads its counters
+    std::uint32_t observers = 0;           // how many send canaries
+    std::uint64_t life = 0;                // HostReport::life
+    bool has_canary = false;               // one has ended
+    bool stood = false;                    // it made no progress, and there is no good news since
   };
 
-  Outcome progress(const Sample& sample);
-  void counters_unread(const Sample& sample);
-  Outcome canary(const std::string& service, const Sample& sample, Outcome seen);
-  static void follow_ranks(Engine& engine, const Sample& sample);
-  static bool a_rank_stands(const Engine& engine, Duration length);
-  CounterFacts facts_of(const std::string& node, Time now) const;
-  const Options& options_of(const std::string& node) const;
-  bool asked_in_vain(const std::string& node) const;
-  bool sleeps(const std::string& node) const;
-  bool moves(const Sample& canary) const;
+  Node& node_of(const std::string& service, const std::string& name);
+  static Outcome progress(Node& node, const Sample& sample);
+  static Outcome counters_unread(Node& node, const Sample& sample, Outcome seen);
+  Outcome canary(Node& node, const Sample& sample, Outcome seen);
+  static const Options& options_of(const Node& node);
+  static bool moves(const Node& node, const Sample& canary);
 
-  std::map<std::string, Engine> engines_;           // by node
-  std::map<std::string, NodeActivity> activities_;  // by node on this host
-  std::map<std::string, Options> options_;          // by node: of the probe that reads its counters
-  std::map<std::string, bool> in_vain_;        // by node: its newest canary got no answer in time
+  std::shared_ptr<WorkRecords> records_;
+  std::map<std::string, Node> nodes_;
   std::map<std::string, CanarySpeed> speeds_;  // by service
-  std::map<std::string, std::uint32_t> observers_;  // by node: how many send canaries
 };
 
 }  // namespace fettle::core

@@ -4,18 +4,12 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "core/detect/outage/starvation.h"
 
 namespace fettle::core {
 
 void UserRequests::watch(const DirectorWatch& watch, Time at) {
   source_ = stable_hash(encode(watch.options));
-  if (servers_ != watch.servers) {
-    servers_ = watch.servers;
-    losses_.clear();
-    std::map<std::string, SaveCount> before = std::exchange(saves_, {});
-    for (const auto& [node, server] : servers_) saves_[server] = std::move(before[server]);
-  }
+  if (servers_ != watch.servers) servers_ = watch.servers;
   std::map<std::string, bool> fresh;
   for (const auto& [node, server] : servers_) fresh[server] = watch.fresh.contains(node);
   versions_.watch(fresh, watch.compare, at);
@@ -23,8 +17,9 @@ void UserRequests::watch(const DirectorWatch& watch, Time at) {
   judge_.watch(watch, at);
   for (const auto& [node, server] : servers_) {
     const bool bad = watch.bad.contains(node);
-    losses_[server].judged(bad, at);
-    saves_[server].judged(bad, at);
+    BalancerRecord& requests = *judge_.requests_at(server);
+    requests.losses.judged(bad, at);
+    requests.saves.judged(bad, at);
     if (bad) last_bad_ = server;
   }
 }
@@ -85,10 +80,12 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
     list_size_ = look.requests->running.size();
   }
   DirectorView view{.process = look.process, .servers = judge_.polled(look, logged, now)};
+  record().polled(look, logged, suspicions().stalled, now);
+  view.losses = record().joint_streak.share(record().ledger(), now);
   view.kind = kind_.kind();
   view.backup = has_backup(look);
   for (const auto& [name, server] : look.servers) {
-    if (losses_.contains(name) || server.view.backup || view.others.size() == kFoundMax) continue;
+    if (judge_.requests_at(name) || server.view.backup || view.others.size() == kFoundMax) continue;
     // A slot that HAProxy has not filled is no server yet.
     const std::string& address = server.view.address.empty() ? name : server.view.address;
     if (parse_address(address) && !address.starts_with("0.0.0.0:")) view.others[name] = address;
@@ -106,6 +103,7 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
 DirectorView UserRequests::failed(const std::string& why, Time now) {
   unheard_ = why;
   judge_.poll_failed(now);
+  record().polled({}, false, {}, now);
   DirectorView view{.problem = why};
   add_counts(view, now);
   return view;
@@ -115,7 +113,7 @@ DirectorView UserRequests::failed(const std::string& why, Time now) {
 bool UserRequests::has_backup(const DirectorLook& look) const {
   return std::ranges::any_of(look.servers, [&](const auto& server) {
     const auto& [name, at] = server;
-    return at.view.backup && at.view.sends && !at.check_fails && !losses_.contains(name);
+    return at.view.backup && at.view.sends && !at.check_fails && !judge_.requests_at(name);
   });
 }
 
@@ -146,6 +144,7 @@ bool UserRequests::heard(const EndedRequest& request, Time at) {
   busy_ = at;
   versions_.ended(request.server, request, at);
   ended(request.server, request, at);
+  record().ended(request, at);
   return judge_.take_poll_now();
 }
 
@@ -155,18 +154,18 @@ void UserRequests::ended(const std::string& server, const EndedRequest& request,
   // It counts against no node, but its user has lost it.
   if (request.killed && !request.is_attempt)
     loss = request.status >= kFirstServerError ? Loss::Failed : Loss::Cut;
-  const auto losses = losses_.find(server);
-  if (loss && losses != losses_.end()) losses->second.lost(*loss, at);
+  BalancerRecord* requests = judge_.requests_at(server);
+  if (loss && requests != nullptr) requests->losses.lost(*loss, at);
 }
 
 /// A request without a failed attempt counts for a node whose absence it met.
 void UserRequests::rescued(const RescuedRequest& request, Time at) {
-  const std::string& server = request.server.empty() ? last_bad_ : request.server;
+  record().rescued(request, at);
+  BalancerRecord* requests =
+      judge_.requests_at(request.server.empty() ? last_bad_ : request.server);
   if (!is_saved(request.result)) {
-    judge_.lost(request, at);
-    const auto losses = losses_.find(server);
-    if (losses != losses_.end())
-      losses->second.lost(request.had_begun ? Loss::Cut : Loss::Failed, at);
+    if (requests != nullptr)
+      requests->losses.lost(request.had_begun ? Loss::Cut : Loss::Failed, at);
     return;
   }
   const Saves one{.moved = request.result == Rescue::Moved ? 1U : 0U,
@@ -175,7 +174,7 @@ void UserRequests::rescued(const RescuedRequest& request, Time at) {
   if (saved_ == told_saved_) first_untold_at_ = at;
   saved_ += one;
   saved_at_ = at;
-  if (const auto saves = saves_.find(server); saves != saves_.end()) saves->second.saved(one, at);
+  if (requests != nullptr) requests->saves.saved(one, at);
 }
 
 void UserRequests::add_counts(DirectorView& view, Time now) {
@@ -184,9 +183,9 @@ void UserRequests::add_counts(DirectorView& view, Time now) {
     told_.clear();
     told_saves_.clear();
     for (const auto& [node, server] : servers_) {
-      const Losses& lost = losses_.at(server).losses();
+      const Losses& lost = judge_.requests_at(server)->losses.losses();
       if (lost.all() > 0) told_.emplace(node, lost);
-      const Saves& saves = saves_.at(server).saves();
+      const Saves& saves = judge_.requests_at(server)->saves.saves();
       if (saves.all() > 0) told_saves_.emplace(node, saves);
     }
   }

@@ -44,6 +44,10 @@ class UserRequests {
     std::string problem;  // why it can't be read
   };
 
+  /// `records`: see RequestJudge.
+  explicit UserRequests(std::shared_ptr<WorkRecords> records = std::make_shared<WorkRecords>())
+      : judge_(std::move(records)) {}
+
   /// Takes over what is to be looked at; nodes that stay keep their past.
   void watch(const DirectorWatch& watch, Time at);
   /// What a probe of this host's observer counted as. True: a look is due at once.
@@ -72,6 +76,8 @@ class UserRequests {
   bool heard(const EndedRequest& request, Time at);
   /// The gateway told what became of a request.
   void rescued(const RescuedRequest& request, Time at);
+  /// That of its service, from watch() on.
+  [[nodiscard]] ServiceRecord& record() const { return judge_.record(); }
   /// For the gateway, as of the newest take().
   [[nodiscard]] const Suspicions& suspicions() const { return judge_.suspicions(); }
 
@@ -104,9 +110,7 @@ class UserRequests {
   CountedRequests counted_;
   std::uint64_t source_ = 0;  // names what is looked at
   LogHearing hearing_;
-  std::map<std::string, LossCount> losses_;  // by server
   std::map<std::string, Losses> told_;       // by node
-  std::map<std::string, SaveCount> saves_;   // by server
   std::map<std::string, Saves> told_saves_;  // by node
   Time told_at_;
   Saves saved_, told_saved_;  // in all

@@ -35,6 +35,7 @@ std::string storable_part(const UserError& error) {
 }  // namespace
 
 std::map<std::string, std::string> outage_facts(const std::string& service,
+                                                const ServiceRecord& record,
                                                 const OutageJudge& judge, const Texts& errors,
                                                 Time now) {
   constexpr std::size_t kWarningsMax = 8;
@@ -59,8 +60,13 @@ std::map<std::string, std::string> outage_facts(const std::string& service,
         .append(cause.empty() ? "To do: read its nodes' logs, and check their load." : cause);
     facts[user_error_key(key)] = storable_part(harm.error);
   }
-  if (const auto nodes = judge.bypassed(now); !nodes.empty())
-    facts[bypass_key(service)] = few(nodes);
+  if (const auto ago = judge.lapsed_after(now))
+    facts[outage_lapse_key(service)] = std::to_string(to_ms(*ago));
+  std::vector<std::string> bypassed;
+  for (const auto& [name, node] : record.nodes.all()) {
+    if (now < node->bypassed_until) bypassed.push_back(name);
+  }
+  if (!bypassed.empty()) facts[bypass_key(service)] = few(bypassed);
   std::erase_if(facts, [](const auto& fact) { return fact.second.empty(); });
   return facts;
 }

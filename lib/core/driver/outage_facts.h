@@ -9,6 +9,7 @@ namespace fettle::core {
 
 /// Entries of MemberFacts::lacks, as of OutageJudge::judge(). `errors`: the service's own.
 std::map<std::string, std::string> outage_facts(const std::string& service,
+                                                const ServiceRecord& record,
                                                 const OutageJudge& judge, const Texts& errors,
                                                 Time now);
 

@@ -99,7 +99,7 @@ class VirtualGroup {
   DirectorView view_of(const std::string& host, const DirectorWatch& watch) const;
   Evidence evidence_of(const DirectorWatch& watch, const std::string& node) const;
 
-  Engine engine_;
+  Engine engine_{kEngineLevel, {.own_host_observes = false}};
   Time now_;
   std::uint64_t index_ = 0;
   std::multimap<Time, std::function<void()>> due_;  // equal times: in the order of their making

@@ -179,7 +179,8 @@ ClientAnswer raise(Applying& ap, const command::RaiseLevel& command) {
   const std::uint32_t before = ap.state.level;
   ClientAnswer answer = raise_level(ap, command);
   if (ap.state.level == before || ap.state.nodes.empty()) return answer;
-  if (before < kGateHostReports) assign(ap);
+  const bool adds_observers = before < kGateOwnObserver && ap.state.level >= kGateOwnObserver;
+  if (before < kGateHostReports || adds_observers) assign(ap);
   renew_all(ap);
   return answer;
 }

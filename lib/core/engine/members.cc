@@ -11,6 +11,7 @@
 #include "core/health/assignment.h"
 #include "core/health/gateway_traffic.h"
 #include "core/health/liveness.h"
+#include "core/health/troubles.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_text.h"
 #include "core/repair/at_hand.h"

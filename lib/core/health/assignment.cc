@@ -10,6 +10,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
+#include "core/health/shared_work.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
 #include "core/health/verdicts.h"
@@ -111,7 +112,10 @@ void assign(Applying& ap) {
     const std::string at_director = directors.empty() ? "" : directors.front();
     const std::size_t count = observer_count(ap.state, service);
     for (const NodeSpec& spec : service.nodes) {
-      Lookers now{ring.observers(spec.name, count, at_director), {}};
+      // Only the node's own host can read its counters beside its processes.
+      const bool observes = ap.state.level >= kGateOwnObserver && ap.bounds.own_host_observes;
+      const std::string own_host = observes ? spec.host : "";
+      Lookers now{ring.observers(spec.name, count, at_director, own_host), {}};
       // No other host reaches a container's own address.
       if (spec.follows_container) now.observers = live_ones(ap.state, {spec.host});
       if (at_director_known) now.on_site[From::Director] = directors;
@@ -244,6 +248,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
   for (const ServiceSpec& service : state.spec.services) {
     const std::vector<ProbeSpec> probes = host_reports ? with_host_probes(service) : service.probes;
     ServiceResults results(state, service);
+    const std::vector<std::string> balancers = director_hosts(state, service);
     for (const NodeSpec& spec : service.nodes) {
       const NodeState& node = state.nodes.at(spec.name);
       for (const std::string& member : lookers_of(node)) {
@@ -267,7 +272,9 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           if (spec.parts.empty()) watch.parts = {{spec.host, spec.unit, spec.gpus}};
         }
         watch.errors = service.errors;
-        watch.hangs = {hang_after_of(service), has_canary(service), service.judges_work};
+        watch.hangs = {hang_after_of(service), has_canary(service), service.judges_work,
+                       service.hang_after > Duration{0}};
+        watch.elsewhere = work_elsewhere(state, balancers, spec.name, member);
         watch.triggers = triggers_at(state, spec, member);
         watch.follows_container = spec.follows_container;
         watch.version = version_of(state, service, spec);

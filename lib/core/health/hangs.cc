@@ -101,6 +101,8 @@ bool works_behind_503(const State& state, const ServiceSpec& service, const Node
     return false;
   const std::size_t lives = count_finding(node, health, &Findings::unavailable) +
                             count_finding(node, health, &Findings::accepted);
+  // Observers see a stall end one by one.
+  if (state.level >= kGateEndingStalls && is_stalled(node)) return lives > 0;
   return lives >= quorum_of(state, service, node, health);
 }
 

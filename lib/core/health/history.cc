@@ -75,8 +75,9 @@ WallSpan open_span(const State& state, const History& history) {
   return {WallTime{state.wall.ms - to_ms(state.now - *history.down_since)}, state.wall};
 }
 
-void end_downtime(const State& state, History& history) {
-  const WallSpan span = open_span(state, history);
+void end_downtime(const State& state, History& history, Duration ago = Duration{0}) {
+  WallSpan span = open_span(state, history);
+  span.to.ms = std::max(span.from.ms, span.to.ms - to_ms(ago));
   add_down(history, span.from, span.to, std::exchange(history.gateway_down, false));
   if (state.level >= kGateGatewayDowntime) unite(history.counted, span);
   history.down_since.reset();
@@ -183,7 +184,10 @@ void note_serving(Applying& ap, const std::string& service) {
   const bool down = no_gateway || (outage != nullptr && outage->verdict == Verdict::Down);
   const bool was_down = history.down_since.has_value();
   if (down == was_down && no_gateway.has_value() == history.gateway_down) return;
-  if (was_down) end_downtime(ap.state, history);
+  const bool may_have_lapsed = !down && !history.gateway_down;
+  if (was_down)
+    end_downtime(ap.state, history,
+                 may_have_lapsed ? reported_lapse(ap.state, service) : Duration{0});
   if (!down) return;
   history.gateway_down = no_gateway.has_value();
   history.down_since = std::max(

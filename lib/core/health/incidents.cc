@@ -275,9 +275,11 @@ Incident& new_incident(Applying& ap, const std::string& service, const std::stri
   return ap.state.incidents[id] = std::move(incident);
 }
 
-void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm) {
+void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm,
+                  Duration ended_ago) {
   incident.resolved_at = ap.state.wall;
-  incident.mttr_ms = std::max<std::int64_t>(ap.state.wall.ms - incident.fault_at.ms, 0);
+  incident.mttr_ms =
+      std::max<std::int64_t>(ap.state.wall.ms - to_ms(ended_ago) - incident.fault_at.ms, 0);
   incident.blocked_by.clear();
   incident.ended = why;
   incident.relapse_until = ap.state.now + calm;
@@ -444,6 +446,12 @@ void update_outage(Applying& ap, const std::string& service) {
     return;
   }
   if (!nobody && serving.down == 0) {
+    if (const Duration ago = reported_lapse(ap.state, service); ago > Duration{0}) {
+      const std::string why = service +
+                              " passes its probes, and no user has tried since its last "
+                              "failure, 5 minutes ago";
+      return end_incident(ap, *outage, why, kCalm, ago);
+    }
     return end_incident(ap, *outage,
                         service + reworded(ap.state, " answers again", " responds again"), kCalm);
   }

@@ -55,7 +55,8 @@ void resolve_of_removed_services(Applying& ap);
 /// An open incident with a new id, not yet told as an event; `node` may be empty.
 Incident& new_incident(Applying& ap, const std::string& service, const std::string& node);
 /// Resolves it; a fault of the same within `calm` continues it.
-void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm);
+void end_incident(Applying& ap, Incident& incident, const std::string& why, Duration calm,
+                  Duration ended_ago = Duration{0});
 
 /// If it is resolved, no fault continues it any more.
 void end_for_good(State& state, std::optional<IncidentId> id);

@@ -26,6 +26,20 @@ std::vector<const DirectorView*> balancer_problems(const State& state, const std
   return problems;
 }
 
+/// Of the milliseconds that live members report under this key.
+Duration longest_reported(const State& state, const std::string& key) {
+  constexpr std::uint32_t kAgeMsMax = 24 * 3600 * 1000;
+  std::uint32_t longest = 0;
+  for (const auto& [name, facts] : state.members) {
+    const auto age = facts.lacks.find(key);
+    if (age == facts.lacks.end() || !is_live(state, name)) continue;
+    std::uint32_t ms = 0;
+    std::from_chars(age->second.data(), age->second.data() + age->second.size(), ms);
+    longest = std::max(longest, std::min(ms, kAgeMsMax));
+  }
+  return std::chrono::milliseconds(longest);
+}
+
 }  // namespace
 
 std::string reported_outage(const State& state, const std::string& service) {
@@ -53,17 +67,13 @@ std::string reported_outage(const State& state, const std::string& service) {
 }
 
 Duration reported_outage_age(const State& state, const std::string& service) {
-  constexpr std::uint32_t kAgeMsMax = 24 * 3600 * 1000;
   if (reported_outage(state, service).empty()) return Duration{0};
-  std::uint32_t longest = 0;
-  for (const auto& [name, facts] : state.members) {
-    const auto age = facts.lacks.find(outage_age_key(service));
-    if (age == facts.lacks.end() || !is_live(state, name)) continue;
-    std::uint32_t ms = 0;
-    std::from_chars(age->second.data(), age->second.data() + age->second.size(), ms);
-    longest = std::max(longest, std::min(ms, kAgeMsMax));
-  }
-  return std::chrono::milliseconds(longest);
+  return longest_reported(state, outage_age_key(service));
+}
+
+Duration reported_lapse(const State& state, const std::string& service) {
+  if (state.level < kGateLapsedOutages) return Duration{0};
+  return longest_reported(state, outage_lapse_key(service));
 }
 
 bool is_balancer_down(const State& state, const DirectorView& view) {

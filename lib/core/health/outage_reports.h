@@ -19,6 +19,12 @@ inline std::string outage_advice_key(const std::string& service) {
   return "outage-advice/" + service;
 }
 
+/// Just after an outage has lapsed for lack of users: how many milliseconds ago its last
+/// failure then was.
+inline std::string outage_lapse_key(const std::string& service) {
+  return "outage-lapse/" + service;
+}
+
 /// Those sentences; empty: no member has any.
 std::string reported_outage_advice(const State& state, const std::string& service);
 
@@ -39,6 +45,9 @@ std::string reported_outage(const State& state, const std::string& service);
 
 /// How long a reported outage had lasted when it was found; zero: none is reported.
 Duration reported_outage_age(const State& state, const std::string& service);
+
+/// How long ago the last failure was, of an outage that has just lapsed. Zero: none has.
+Duration reported_lapse(const State& state, const std::string& service);
 
 /// The load balancer does not run.
 bool is_balancer_down(const State& state, const DirectorView& view);

@@ -178,6 +178,16 @@ bool is_unheard(const NodeState& node, const Question& question) {
   });
 }
 
+/// A good answer that is only remembered is of the process that has ended. So one observer whose
+/// probes of the new process fail is enough to keep the node down.
+Answer after_exit(const NodeState& node, const Question& question, const Answer& remembered) {
+  const bool has_exited = node.verdict == Verdict::Down && node.cause == Outcome::Exited;
+  if (!has_exited || question.from != From::Each || remembered.verdict != Verdict::Healthy)
+    return remembered;
+  const Answer by_one = count_votes(node, question, 1, false);
+  return by_one.verdict == Verdict::Down ? by_one : remembered;
+}
+
 /// Keeps each answer. While the only one who can look is lost, a bad answer is remembered, and
 /// another one says nothing.
 Whole weigh_all(const State& state, const ServiceSpec& service, const std::string& name,
@@ -212,6 +222,8 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
         awaits_lost_host(state, service, name)) {
       answer = {Verdict::Down, answer_to(node, question).cause};
     }
+    if (state.level >= kGateNewProcess && answer.votes < quorum)
+      answer = after_exit(node, question, answer);
     node.answers[question] = {answer.verdict, answer.cause};
     answer = weigh_warning(state, service, node, question, answer);
     const bool by_quorum = answer.votes >= quorum;

@@ -58,7 +58,8 @@ struct DirectorView {
   Saves saved;
   std::map<std::string, Saves> saved_at;  // by node: in its troubles
   bool down = false;                      // with `problem`: the load balancer does not run
-  WallSpan downtime{};  // of the gateway: the newest time in which it did not serve
+  WallSpan downtime{};    // of the gateway: the newest time in which it did not serve
+  SharedLosses losses{};  // only where the service has several load balancers
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

@@ -164,5 +164,15 @@ inline constexpr std::uint32_t kGateLastingConditions = 7;
 inline constexpr std::uint32_t kGateMovedTraffic = 7;
 /// A host may shorten the time of a good start after it has reported that (health/starts.h).
 inline constexpr std::uint32_t kGateShownStarts = 7;
+/// A node's own host is one of its observers, and its watch says whether `hang_after` was set.
+inline constexpr std::uint32_t kGateOwnObserver = 7;
+/// The hosts of load balancers tell the others of users' work at a node (health/shared_work.h).
+inline constexpr std::uint32_t kGateSharedWork = 7;
+/// The downtime of an outage that has lapsed ends at its last failure (health/outage_reports.h).
+inline constexpr std::uint32_t kGateLapsedOutages = 7;
+/// A node that works behind a 503 stays stalled until its last observer sees that end.
+inline constexpr std::uint32_t kGateEndingStalls = 7;
+/// Probes that an ended process had passed do not make its successor healthy.
+inline constexpr std::uint32_t kGateNewProcess = 7;
 
 }  // namespace fettle::core

@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/bytes.h"
+#include "core/model/gates.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -82,12 +84,14 @@ void fields(Archive& archive, AppliedLimit& limit) {
 struct HangSettings {
   Duration hang_after = kHangAfter;
   bool has_canary = true;
-  bool judges_work = false;  // ServiceSpec::judges_work
+  bool judges_work = false;        // ServiceSpec::judges_work
+  bool hang_after_is_set = false;  // by the operator
 };
 
 template <typename Archive>
 void fields(Archive& archive, HangSettings& settings) {
   archive(settings.hang_after, settings.has_canary, settings.judges_work);
+  since(archive, kGateOwnObserver, settings.hang_after_is_set);
 }
 
 }  // namespace fettle::core

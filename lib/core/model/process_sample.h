@@ -36,6 +36,8 @@ struct ProcessSample {
   // At this moment.
   std::uint64_t anonymous_bytes = 0;  // resident, and not backed by a file
   std::uint64_t mapped_bytes = 0;     // resident, of files
+  /// Of `anonymous_bytes`: in workers that are on no GPU, while NVML lists others of the node.
+  std::uint64_t off_gpu_bytes = 0;
   bool waits_for_disk = false;
   bool runnable = false;  // a thread runs, or waits for a CPU
   bool compiles = false;  // a process is a known compiler
@@ -48,10 +50,12 @@ struct ProcessSample {
 
   bool canary_waits = false;   // this member's own
   Time canary_responded;       // when that last got a part of a response
-  bool requests_run = false;   // at the local load balancer
-  bool requests_wait = false;  // and the node responds to none of them
-  Time served_at;              // when a user's response last grew or completed
+  bool requests_wait = false;  // at the local load balancer, and the node responds to none
   bool work_reported = false;  // by the cluster; it lasts until another canary passes
+
+  // Signals adds these from the node's WorkRecord.
+  bool requests_run = false;
+  Time served_at;  // when a user's response last grew or completed
   WorkFacts work{};
 };
 

@@ -138,10 +138,15 @@ struct Watch {
   TriggerWatches triggers{};
   Texts errors{};  // as ServiceSpec has them
   HangSettings hangs{};
+  SharedWorkByHost elsewhere{};  // of the service's load balancers on other hosts
 
+  /// The node's own host reads its counters at every interval, since it times its hangs by them.
+  bool takes_turns_at(const ProbeSpec& probe) const {
+    return probe.from == From::Turn && (parts.empty() || !is_progress(probe.question()));
+  }
   /// From one look of this member to its next.
   Duration interval_of(const ProbeSpec& probe) const {
-    return probe.from == From::Turn ? probe.interval * turn.of : probe.interval;
+    return takes_turns_at(probe) ? probe.interval * turn.of : probe.interval;
   }
 };
 
@@ -187,6 +192,9 @@ struct DirectorWatch {
   std::vector<std::string> compose{};
   GatewayWatch gateway{};  // only for that kind
   bool paused = false;     // no node is meant to serve, so what fails now is no outage, also later
+  std::set<std::string> preparing{};  // nodes on other hosts that compile or load while work waits
+  std::set<std::string> stuck{};      // nodes on other hosts whose processes are found to hang
+  SharedLossesByHost losses_elsewhere{};
   friend bool operator==(const DirectorWatch&, const DirectorWatch&) = default;
 };
 

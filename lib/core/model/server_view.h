@@ -13,6 +13,7 @@
 #include "core/model/evidence/measurement.h"
 #include "core/model/gates.h"
 #include "core/model/words.h"
+#include "core/model/work_facts.h"
 
 namespace fettle::core {
 
@@ -59,6 +60,7 @@ struct ServerView {
   bool diverted = false;  // this host has set its weight to 0; `sends` leaves that out
   bool serving = false;   // it has served this load balancer's users lately, and is not suspected
   std::optional<Measurement> measurement{};  // that began the suspicion
+  SharedWork work{};
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
@@ -69,6 +71,7 @@ void fields(Archive& ar, ServerView& v) {
   since(ar, kGateProofOfHang, v.pending);
   since(ar, kGateDivert, v.suspected, v.convicted, v.diverted, v.serving);
   since(ar, kGateMeasurements, v.measurement);
+  since(ar, kGateSharedWork, v.work);
 }
 
 }  // namespace fettle::core

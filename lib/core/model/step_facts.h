@@ -1,5 +1,6 @@
 // StepFacts: what a reading of an engine's counters shows of the step that the engine is computing.
-// The counters stand still until that step ends (detect/step_limit.h). It stays on its member.
+// The counters stand still until that step ends (detect/record/step_limit.h). It stays on its
+// member.
 #pragma once
 
 #include <cstdint>

@@ -1,34 +1,120 @@
-// WorkFacts: what the load balancer on a node's host has seen of users' work there. It is the only
-// evidence at a server without a canary or counters. It stays on its member.
+// WorkFacts: what the load balancers have seen of users' work at one node. It is the only evidence
+// at a server without a canary or counters. SharedWork: the part of that which one load balancer's
+// host tells the other hosts.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/model/time.h"
 
 namespace fettle::core {
 
-/// A request that got a 5xx at a path that has served.
+/// A request that a node has failed, for a path and a model that have served there.
 struct FailedRequest {
+  static constexpr std::uint16_t kFirstServerError = 500, kUnavailable = 503;
+
   Time began;
   Time ended;
   std::uint64_t identity = 0;  // equal for identical requests
-  std::uint16_t status = 0;
-  std::string target;  // `POST /predict`
+  std::uint16_t status = 0;    // below kFirstServerError: the response broke off
+  std::string target;          // `POST /predict`
+  std::uint64_t model = 0;     // a hash of its name; 0: it names none
+  friend bool operator==(const FailedRequest&, const FailedRequest&) = default;
 };
+
+template <typename Archive>
+void fields(Archive& archive, FailedRequest& request) {
+  archive(request.began, request.ended, request.identity, request.status, request.target,
+          request.model);
+}
+
+/// The oldest first.
+using FailedRequests = std::vector<FailedRequest>;
+inline constexpr std::size_t kFailedRequestsMax = 16;
+
+/// One request's repeats must not push the others out.
+inline void add_to(FailedRequests& failed, FailedRequest request) {
+  if (std::ranges::count(failed, request.identity, &FailedRequest::identity) > 1)
+    failed.erase(std::ranges::find(failed, request.identity, &FailedRequest::identity));
+  if (failed.size() == kFailedRequestsMax) failed.erase(failed.begin());
+  failed.push_back(std::move(request));
+}
+
+/// Five different requests are among them, so no single bad input explains them.
+template <typename Requests>
+bool are_many_different(Requests&& failed) {
+  constexpr std::size_t kDifferentRequests = 5;
+  std::set<std::uint64_t> different;
+  for (const FailedRequest& one : std::forward<Requests>(failed)) different.insert(one.identity);
+  return different.size() >= kDifferentRequests;
+}
 
 /// A time of zero means never.
 struct WorkFacts {
+  bool runs = false;               // this host's load balancer has a request there
+  bool is_used_elsewhere = false;  // another one may have
   /// When the oldest request began that waits for the node, and not for its client. Polls, open
   /// event streams and WebSockets are none.
   Time waits_since = kNever;
   /// The longest good response at the paths that were last waited for.
   Duration longest_response{0};
-  Time completed_at;                  // of the newest good response
-  Time left_at;                       // a client last gave up any request
-  std::vector<FailedRequest> failed;  // those that began after `completed_at`, the oldest first
+  Time served_at;         // a response has grown or completed, then or later
+  Time completed_at;      // no good response has ended later than this
+  Time left_at;           // a client last gave up any request
+  FailedRequests failed;  // those that began after `completed_at`
 };
+
+/// Each change costs a log entry, so it has no live numbers.
+struct SharedWork {
+  /// Views store it, so append only.
+  enum class State : std::uint8_t {
+    Unknown,  // the load balancer cannot count requests, or its host is not heard
+    Unused,   // no request for kLastsFor
+    Used,
+    Served,  // a response has grown or completed within kLastsFor, and none waits or fails since
+    Waits    // a request has waited for kWaitsFrom without any sign of work
+  };
+  static constexpr Duration kLastsFor = std::chrono::minutes(1);
+  static constexpr Duration kWaitsFrom = std::chrono::seconds(10);
+  static constexpr std::uint8_t kCountedMax = 3;
+
+  State state = State::Unknown;
+  bool prepares = false;         // a picture or a grammar may block the node's web server
+  std::uint8_t waiting = 0;      // with Waits: the requests, up to kCountedMax
+  Duration longest_response{0};  // the same
+  FailedRequests failed;         // in a row, by that host's clock
+  friend bool operator==(const SharedWork&, const SharedWork&) = default;
+};
+constexpr SharedWork::State enum_last(SharedWork::State /*any*/) {
+  return SharedWork::State::Waits;
+}
+
+template <typename Archive>
+void fields(Archive& archive, SharedWork& work) {
+  archive(work.state, work.prepares, work.waiting, work.longest_response, work.failed);
+}
+
+using SharedWorkByHost = std::map<std::string, SharedWork>;
+
+/// What one load balancer's host tells the others of a whole service, by its own clock.
+struct SharedLosses {
+  Time at;                    // of this report
+  Time served_at;             // the last request; zero: none
+  std::vector<Time> lost_at;  // the first SharedWork::kCountedMax requests since then
+  friend bool operator==(const SharedLosses&, const SharedLosses&) = default;
+};
+
+template <typename Archive>
+void fields(Archive& archive, SharedLosses& losses) {
+  archive(losses.at, losses.served_at, losses.lost_at);
+}
+
+using SharedLossesByHost = std::map<std::string, SharedLosses>;
 
 }  // namespace fettle::core

@@ -6,6 +6,8 @@
 #include "core/health/agreement_hints.h"
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
+#include "core/health/shared_work.h"
+#include "core/health/votes.h"
 #include "core/model/container_name.h"
 #include "core/repair/diversions.h"
 #include "core/repair/ends/end_orders.h"
@@ -66,6 +68,11 @@ Duration drain_timeout_of(const State& state, const ServiceSpec& service) {
   return timeout;
 }
 
+void add_activity(const std::string& name, const NodeState& node, DirectorWatch& watch) {
+  if (count_finding(node, kProcess, &Findings::preparing) > 0) watch.preparing.insert(name);
+  if (answer_to(node, kProcess).cause == Outcome::NoProgress) watch.stuck.insert(name);
+}
+
 }  // namespace
 
 bool is_late(const State& state, const NodeState& node) {
@@ -99,6 +106,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     watch.followed = followed_at(state, service, member);
     if (watch.kind == kGatewayKind) watch.gateway = gateway_watch(state, service);
     watch.paused = is_service_paused(state, service.name);
+    watch.losses_elsewhere = losses_elsewhere(state, service, member);
     watch.outlier = outlier_of(service);
     watch.hang_after = service.hang_after;
     if (state.level >= kGateNoDeadEnd)
@@ -124,6 +132,8 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
         watch.unfit.emplace(spec.name, Outcome::Pass);  // for the idle moment
         watch.closely = true;
       }
+      if (state.level >= kGateSharedWork && spec.host != member)
+        add_activity(spec.name, node, watch);
       if (late) watch.late.insert(spec.name);
       if (is_diverted_at(state, spec.name, member)) watch.diverted.insert(spec.name);
       watch.closely = watch.closely || bad || late || node.admin != Admin::InService ||

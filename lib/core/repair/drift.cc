@@ -10,6 +10,7 @@
 #include "core/health/incidents.h"
 #include "core/health/liveness.h"
 #include "core/health/observed.h"
+#include "core/health/shared_work.h"
 #include "core/health/slo.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
@@ -236,7 +237,7 @@ bool same_sight(const DirectorView& a, const DirectorView& b) {
   return a.process == b.process && a.servers == b.servers && a.problem == b.problem &&
          a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
          a.deaths == b.deaths && a.others == b.others && a.saved == b.saved &&
-         a.saved_at == b.saved_at && a.down == b.down &&
+         a.saved_at == b.saved_at && a.down == b.down && a.losses == b.losses &&
          (a.downtime == b.downtime || b.downtime == WallSpan{}) &&
          (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
@@ -284,19 +285,23 @@ DirectorView changes_since(const DirectorView& before, DirectorView now) {
   return now;
 }
 
-void take_view(const State& state, const std::string& service, DirectorView& kept,
-               const DirectorView& view) {
+/// True: it shares other work than before (health/shared_work.h).
+bool take_view(const State& state, const std::string& host, const std::string& service,
+               DirectorView& kept, const DirectorView& view) {
   std::map<std::string, ServerView> before = std::move(kept.servers);
-  if (view.since.value == 0) before.clear();
+  const bool was_down = kept.down;
   const RequestKind kind = kept.kind;
   const WallSpan downtime = kept.downtime;
-  kept = bounded(state, service, view);
+  kept = bounded(state, host, service, view);
+  const bool shares_news = kept.down != was_down || shares_other_work(before, kept);
+  if (view.since.value == 0) before.clear();
   if (kept.downtime == WallSpan{}) kept.downtime = downtime;
   if (kept.kind == RequestKind::Unknown) kept.kind = kind;  // its host may only have restarted
   kept.since = Index{};
   for (auto& [node, server] : std::exchange(kept.servers, std::move(before))) {
     kept.servers.insert_or_assign(node, std::move(server));
   }
+  return shares_news && state.level >= kGateSharedWork;
 }
 
 /// The kept view is from before a node's last traffic act, and one as of `seen` is not.
@@ -351,7 +356,7 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     const RequestKind kind = kept.kind;
     const std::map<std::string, DeathReport> known_deaths = kept.deaths;
     const WallSpan downtime = kept.downtime;
-    take_view(ap.state, service, kept, view);
+    if (take_view(ap.state, report.host, service, kept, view)) ap.watches_changed = true;
     if (kept.downtime != downtime) note_gateway_downtime(ap, *spec, report.host);
     if (kept.kind != kind) ap.watches_changed = true;
     kept.at = since;
@@ -438,7 +443,7 @@ command::ReportDirectors news_of(const State& state, const command::ReportDirect
   for (const auto& [service, told] : report.views) {
     const ServiceSpec* spec = find_service(state.spec, service);
     if (spec == nullptr || !has_director(state, *spec, report.host)) continue;
-    const DirectorView view = bounded(state, service, told);
+    const DirectorView view = bounded(state, report.host, service, told);
     const DirectorView* kept = nullptr;
     if (of_host != state.directors.end()) {
       const auto found = of_host->second.find(service);

@@ -19,6 +19,9 @@ struct Bounds {
   bool proves = false;  // what it counts step by step is compared with a whole count each time
   /// So long a run is kept after its end, beyond `runs` too: a person may still follow it.
   std::chrono::milliseconds ended_run_kept{60'000};
+  /// False only in playbook tests. Of two simultaneous faults, their observers decide which is
+  /// found first, and a test that expects that order must keep passing.
+  bool own_host_observes = true;
 };
 
 }  // namespace fettle::core

@@ -56,6 +56,7 @@ void fields(Archive& ar, DirectorView& v) {
   since(ar, kGateGateway, v.saved, v.saved_at);
   since(ar, kGateTypedCauses, v.down);
   since(ar, kGateGatewayDowntime, v.downtime);
+  since(ar, kGateSharedWork, v.losses);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -280,6 +281,7 @@ void fields(Archive& ar, Watch& v) {
   since(ar, kGateTriggers, v.triggers);
   since(ar, kGateDiscovery, v.follows_container);
   since(ar, kGateActivity, v.hangs);
+  since(ar, kGateSharedWork, v.elsewhere);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {
@@ -299,6 +301,7 @@ void fields(Archive& ar, DirectorWatch& v) {
   since(ar, kGateDiscovery, v.followed, v.compose);
   since(ar, kGateGateway, v.gateway);
   since(ar, kGateStopTable, v.paused);
+  since(ar, kGateSharedWork, v.preparing, v.stuck, v.losses_elsewhere);
 }
 
 namespace command {

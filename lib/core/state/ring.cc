@@ -103,16 +103,23 @@ std::vector<std::size_t> Ring::spread(const std::string& key, std::size_t count,
 }
 
 std::vector<std::string> Ring::observers(const std::string& key, std::size_t count,
-                                         const std::string& must_include) const {
+                                         const std::string& must_include,
+                                         const std::string& own_host) const {
   std::vector<std::size_t> first;
-  const auto found = std::ranges::lower_bound(members_, must_include, {}, &RingMember::name);
-  if (count > 0 && found != members_.end() && found->name == must_include) {
+  const auto put_first = [&](const std::string& name) {
+    const auto found = std::ranges::lower_bound(members_, name, {}, &RingMember::name);
+    if (count == 0 || found == members_.end() || found->name != name) return false;
+    if (first.size() == count) first.clear();
     first.push_back(static_cast<std::size_t>(found - members_.begin()));
-  }
+    return true;
+  };
+  put_first(must_include);
+  std::vector<std::size_t> chosen = spread(key, count, first);
+  const auto is_own = [&](std::size_t member) { return members_[member].name == own_host; };
+  if (std::ranges::none_of(chosen, is_own) && put_first(own_host))
+    chosen = spread(key, count, first);
   std::vector<std::string> names;
-  for (const std::size_t member : spread(key, count, std::move(first))) {
-    names.push_back(members_[member].name);
-  }
+  for (const std::size_t member : chosen) names.push_back(members_[member].name);
   return names;
 }
 

@@ -33,9 +33,11 @@ class Ring {
   /// The `count` observers of `key` (a node's name), all members if there are fewer, spread over
   /// zones first, in ring order: no zone gives a second observer while another zone has one left to
   /// give. If `must_include` is not empty and is a member, it is the first of them (the service's
-  /// director host), and counts for its zone. Deterministic.
+  /// director host), and counts for its zone. If `own_host` is a member, it is one of them too, and
+  /// the only one if there is room for only one. Deterministic.
   std::vector<std::string> observers(const std::string& key, std::size_t count,
-                                     const std::string& must_include) const;
+                                     const std::string& must_include,
+                                     const std::string& own_host = "") const;
 
  private:
   struct Point {

@@ -328,11 +328,14 @@ GroupUsage ProcessGroup::read(bool with_details) const {
   for (const auto& [pid, stat] : found.stats) {
     usage.pids.push_back(pid);
     usage.cpu += from_ticks(stat.cpu_ticks);
-    if (pid == main_ || pid == found.container_front) usage.main_cpu += from_ticks(stat.cpu_ticks);
+    const bool is_main = pid == main_ || pid == found.container_front;
+    if (is_main) usage.main_cpu += from_ticks(stat.cpu_ticks);
     usage.disk_reads += bytes_of_pages(stat.major_faults);
     add_disk_bytes(pid, usage);
     usage.memory_bytes += stat.resident_bytes;
-    usage.mapped_bytes += std::min(mapped_bytes(pid), stat.resident_bytes);
+    const std::uint64_t mapped = std::min(mapped_bytes(pid), stat.resident_bytes);
+    usage.mapped_bytes += mapped;
+    if (!is_main) usage.workers[pid] = stat.resident_bytes - mapped;
     usage.has_engine = usage.has_engine || (is_engine(stat) && stat.state != 'Z');
     usage.compiles = usage.compiles || (is_compiler(stat) && stat.state != 'Z');
     if (stat.state != 'Z' || stat.threads > 1) living.push_back(pid);

@@ -66,7 +66,8 @@ struct GroupUsage {
   std::uint64_t disk_reads = 0;  // bytes, with a page for each major fault
   std::uint64_t disk_writes = 0;
   std::uint64_t memory_bytes = 0;
-  std::uint64_t mapped_bytes = 0;  // of those: files and shared memory
+  std::uint64_t mapped_bytes = 0;          // of those: files and shared memory
+  std::map<pid_t, std::uint64_t> workers;  // the anonymous bytes of each process but the main one
   /// The CPU time of the processes in state T, if any. A shell beside an engine does not count.
   std::optional<core::Duration> stopped_cpu;
   bool compiles = false;    // a process is a compiler or a build tool

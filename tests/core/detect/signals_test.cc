@@ -84,6 +84,14 @@ TEST(Signals, CountersThatHangWithTheCanaryStandStill) {
   EXPECT_TRUE(story.signals.frozen("a").frozen);
 }
 
+TEST(Signals, CountersThatHangNeedNotHaveBeenSeenToMove) {
+  Story story;
+  story.reads(engine(100, 0));
+  story.asks("a", seconds(60), Outcome::Timeout);
+  const Sample late{.node = "a", .at = story.now, .latency = seconds(60)};
+  EXPECT_EQ(story.signals.outcome("chat", kProgress, late, Outcome::Nothing), Outcome::NoProgress);
+}
+
 TEST(Signals, CountersThatWaitInOneQueueWithTheHealthPathShowNothing) {
   Story story;
   const auto late = [&story](const Question& question, Outcome seen) {

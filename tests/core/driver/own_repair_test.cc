@@ -145,6 +145,7 @@ TEST_F(HostAlone, RestartsOnlyItsOwnNodeAndOnlyAfterThirtySeconds) {
 
 TEST_F(HostAlone, ProbesItsNodeAlthoughOthersObservedIt) {
   service().observers = 1;
+  cluster.loses("m2");
   restarts_a();
   ASSERT_EQ(state().nodes.at("a").observers, Names{"m1"});
   EXPECT_EQ(host->watches(cluster.engine.watches("m2")).at(0).probes.at(0).name, "port");

@@ -132,6 +132,17 @@ TEST(OutageReports, DateTheOutageFromItsFirstFailure) {
   EXPECT_TRUE(text.contains("(00:59:16 UTC to 01:00:16 UTC)")) << text;
 }
 
+TEST(OutageReports, ThatLapseEndAtTheirLastFailure) {
+  EngineStory story = healthy();
+  reports(story, "m1");
+  story.pass(minutes(7));
+  MemberFacts facts = story.engine.state().members.at("m1");
+  facts.lacks = {{outage_lapse_key("chat"), "300000"}};
+  story.meets(facts);
+  EXPECT_EQ(story.last_incident().mttr_ms, 120'000);
+  EXPECT_TRUE(story.last_incident().ended.contains("no user has tried since"));
+}
+
 TEST(LoadBalancerDown, IsNamedAndItsServiceIsNotHealthy) {
   const std::string down = "nginx is down: container llm/nginx does not run";
   for (const std::string& problem : {down, std::string("llm.conf:3: unknown directive")}) {

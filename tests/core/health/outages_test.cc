@@ -50,18 +50,19 @@ TEST(Outages, LossesAreAWarningAtOnceButNoneBesideAnOutage) {
 }
 
 TEST(Outages, TheAlertHasTheTablesWordsAndTheIncidentUsersErrorUpToAQuotation) {
+  ServiceRecord record;
   OutageJudge judge;
   Time now;
   for (std::uint64_t request = 1; request <= 3; ++request) {
     now = now + minutes(1);
-    judge.rescued({.identity = request,
-                   .status = 500,
-                   .error = "cudaMalloc failed: out of memory at 'dear Bob'"},
-                  now);
+    record.rescued({.identity = request,
+                    .status = 500,
+                    .error = "cudaMalloc failed: out of memory at 'dear Bob'"},
+                   now);
   }
-  judge.judge(now);
+  judge.judge(record, now);
   ToldStory story(story_spec({"a"}));
-  reports(story, outage_facts("chat", judge, {}, now));
+  reports(story, outage_facts("chat", record, judge, {}, now));
   const std::string& text = story.heard.at(0).alert.text;
   EXPECT_TRUE(text.contains("status 500. Cause: the GPU ran out of memory")) << text;
   EXPECT_FALSE(text.contains("cudaMalloc")) << text;

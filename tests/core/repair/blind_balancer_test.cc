@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "core/detect/signals.h"
-#include "core/detect/user_requests.h"
 #include "core/repair/maintenance.h"
+#include "tests/core/detect/requests/probed.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 
@@ -40,13 +40,14 @@ class UnseenRequests : public ::testing::Test {
     }
   }
   void gauges(const std::string& node, Values readings) {
-    requests.probed({.node = node,
-                     .probe = "engine",
-                     .outcome = Outcome::Pass,
-                     .at = story.now,
-                     .readings = std::move(readings),
-                     .from = From::Turn},
-                    Outcome::Pass);
+    probed(requests,
+           {.node = node,
+            .probe = "engine",
+            .outcome = Outcome::Pass,
+            .at = story.now,
+            .readings = std::move(readings),
+            .from = From::Turn},
+           Outcome::Pass);
     live(seconds(1));
   }
   [[nodiscard]] bool is_out(const std::string& node) const {

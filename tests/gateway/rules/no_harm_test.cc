@@ -313,6 +313,22 @@ TEST(GatewayStall, AVideoAndTheUnstreamedWorkBesideItAreNotCopiedWhileItMayBePre
   EXPECT_EQ(sent("batch"), 2);
 }
 
+TEST(GatewayStall, ReasoningIsNotRepeatedWhileItsServerIsKnownToPrepare) {
+  Rig gateway;
+  gateway.ask_at("a", chat("think"));
+  gateway.calls.back().begin_stream();
+  gateway.calls.back().write(token_event("a", {{"reasoning_content", "Hm"}}));
+  gateway.health["a"] = Rig::Health::Silent;
+  for (Duration passed{0}; passed < 2 * kLongStepMayTake; passed += seconds(1)) {
+    gateway.order(Suspicions{.service = "s", .preparing = {"a"}});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_EQ(gateway.calls.size(), 1U);
+  gateway.order(Suspicions{.service = "s"});
+  gateway.pass(seconds(2));
+  EXPECT_EQ(gateway.calls.size(), 2U);
+}
+
 TEST(GatewayStall, ReasoningIsNotRepeatedWhileAnotherRequestMayOnlyBlockTheWebServer) {
   for (const bool has_blocker : {true, false}) {
     Rig gateway;

@@ -105,7 +105,8 @@ core::NodeSituation Canary::situation() const {
                            .hints = hints,
                            .users = users_(),
                            .observers = observers,
-                           .canary_in_doubt = in_doubt_};
+                           .canary_in_doubt = in_doubt_,
+                           .is_untimed = work->counters.steps.needs_canary()};
   const auto next = node.users.activity.next_model;
   node.changes_model = play_.scenario.is_ollama() && next && next != stable_hash(asked().model);
   return node;
@@ -127,7 +128,7 @@ void Canary::choose_model(bool is_new, Instant used_before, Instant until) {
   began_ = play_.clock.now();
   model_ = node_.model().value_or(model_);
   loads_ = !node_.model();
-  if (hints.must_prove) return ask(true);
+  if (hints.must_prove || (loads_ && work->failing_model(play_.now()))) return ask(true);
   if (loads_) return finish(core::Outcome::Nothing);
   const bool is_held = users_().running > 0 || node_.used_at() != used_before;
   const auto decision = policy.canary(asked(), {is_new, is_held}, situation());

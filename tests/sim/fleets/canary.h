@@ -34,6 +34,7 @@ class Canary {
   core::CanaryHints hints;
   std::uint32_t observers = 1;  // that take turns
   core::InferencePolicy policy;
+  const core::WorkRecord* work = nullptr;  // from the first watch on
 
  private:
   class Question;

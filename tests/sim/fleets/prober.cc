@@ -8,8 +8,13 @@
 
 namespace fettle::sim::fleets {
 
-Prober::Prober(Play& play, Nodes& nodes, std::size_t member, Hooks hooks)
-    : play_(play), label_(play.label("probe", member)), hooks_(std::move(hooks)) {
+Prober::Prober(Play& play, Nodes& nodes, std::size_t member,
+               const std::shared_ptr<core::WorkRecords>& records, Hooks hooks)
+    : play_(play),
+      label_(play.label("probe", member)),
+      hooks_(std::move(hooks)),
+      records_(records),
+      judge_(records) {
   const bool sees_processes = member == kNodesHost && play.scenario.sees_processes;
   for (const auto& node : nodes) {
     const auto users = [this, name = node->name()] { return hooks_.users_say(name); };
@@ -32,12 +37,13 @@ void Prober::watch(const std::vector<core::Watch>& watches) {
       {"tcp", &Prober::look_at_port},        {"http", &Prober::look_at_health},
       {"director", &Prober::look_at_users},  {"engine", &Prober::look_at_counters},
       {"process", &Prober::look_at_process}, {"inference", &Prober::ask_canary}};
+  judge_.watch(watches);
   for (const core::Watch& watch : watches) {
     Canary& canary = *nodes_[node_index(watch.node)].canary;
     canary.hints = watch.hints;
     canary.observers = watch.turn.of;
+    canary.work = &records_->of(watch.service, watch.node);
   }
-  judge_.watch(watches);
   const core::LookTimes::Changes changes = times_.watch(watches, {play_.now()});
   FETTLE_ASSERT(changes.gone.empty());
   for (const auto& [target, watch] : changes.added) {
@@ -187,11 +193,8 @@ core::Sample Prober::sample_process(const Target& target) {
        .may_start = may_start,
        .canary_waits = known.canary->waits(),
        .canary_responded = Play::time_of(known.canary->responded_at()),
-       .requests_run = users.running > 0,
        .requests_wait = users.unanswered > 0,
-       .served_at = users.activity.served_at,
-       .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove),
-       .work = users.activity.work}};
+       .work_reported = hints.has_work || (node.is_frozen() && hints.must_prove)}};
   sample.readings[core::kContention] = core_wait;
   sample.readings[core::kGpuContended] = signs.gpu_neighbour;
   return sample;
@@ -224,7 +227,9 @@ void Prober::finish(const Target& target, core::Sample sample) {
   probe.passes = judgement.counted == core::Outcome::Pass ? probe.passes + 1 : 0;
   hooks_.probed(sample, judgement.counted);
   times_.finished(target, judgement, {play_.now()});
-  probed(target).canary->policy.probed(target.spec.question(), sample, judgement, play_.now());
+  Canary& canary = *probed(target).canary;
+  canary.policy.probed(target.spec.question(), sample, judgement, canary.work->counters,
+                       play_.now());
   if (sample.canary) hurry_for_policy(target, hooks_.users_say(target.node));
   arm();
   if (judgement.opinion) hooks_.report(*judgement.opinion);

@@ -21,7 +21,8 @@ class Prober {
     std::function<void(core::Opinion)> report;
   };
 
-  Prober(Play& play, Nodes& nodes, std::size_t member, Hooks hooks);
+  Prober(Play& play, Nodes& nodes, std::size_t member,
+         const std::shared_ptr<core::WorkRecords>& records, Hooks hooks);
 
   void watch(const std::vector<core::Watch>& watches);
   void hurry(const std::string& node, core::Duration gap, core::Question which);
@@ -67,6 +68,7 @@ class Prober {
   std::string label_;
   Hooks hooks_;
   std::vector<Probed> nodes_;
+  std::shared_ptr<core::WorkRecords> records_;
   core::Judge judge_;
   core::LookTimes times_;
   std::vector<Probe> probes_;  // by Target::id

@@ -5,7 +5,7 @@
 
 #include "core/detect/engine_counters.h"
 #include "core/detect/engine_reading.h"
-#include "core/detect/step_limit.h"
+#include "core/detect/record/step_limit.h"
 
 namespace fettle::sim::fleets {
 

@@ -48,7 +48,7 @@ core::Spec spec_of(const Scenario& scenario) {
 Site::Member::Member(Site& site, std::size_t index)
     : name(member_name(index)),
       gateway(site.play_, site.nodes_, index),
-      prober(site.play_, site.nodes_, index,
+      prober(site.play_, site.nodes_, index, records,
              {.users_say = [this](const std::string& node) { return watcher.users_say(node); },
               .probed = [this](const core::Sample& sample,
                                core::Outcome counted) { watcher.probed(sample, counted); },
@@ -57,7 +57,7 @@ Site::Member::Member(Site& site, std::size_t index)
                     site.propose(
                         core::command::Heard({name, incarnation_of(name), {std::move(opinion)}}));
                   }}),
-      watcher(site.play_, site.nodes_, index, gateway,
+      watcher(site.play_, site.nodes_, index, records, gateway,
               {.hurry = [this](const std::string& node, core::Duration gap,
                                core::Question which) { prober.hurry(node, gap, which); },
                .report =

@@ -31,6 +31,7 @@ class Site {
 
     std::string name;
     GatewayProxy gateway;
+    std::shared_ptr<core::WorkRecords> records = std::make_shared<core::WorkRecords>();
     Prober prober;
     Watcher watcher;
   };

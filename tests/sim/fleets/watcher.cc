@@ -1,6 +1,5 @@
 #include "tests/sim/fleets/watcher.h"
 
-#include <ranges>
 #include <utility>
 
 #include "base/check.h"
@@ -31,8 +30,13 @@ gateway::Continuation all_proven() {
 
 }  // namespace
 
-Watcher::Watcher(Play& play, Nodes& nodes, std::size_t member, GatewayProxy& gateway, Hooks hooks)
-    : play_(play), member_(member), gateway_(gateway), hooks_(std::move(hooks)) {
+Watcher::Watcher(Play& play, Nodes& nodes, std::size_t member,
+                 std::shared_ptr<core::WorkRecords> records, GatewayProxy& gateway, Hooks hooks)
+    : play_(play),
+      member_(member),
+      gateway_(gateway),
+      hooks_(std::move(hooks)),
+      requests_(std::move(records)) {
   if (play.scenario.proven) list_.continuation = all_proven();
   gateway.on_report = [this](const gateway::Report& report) { heard(report); };
   if (!play.scenario.is_ollama()) return;
@@ -57,8 +61,6 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
   const bool is_first = watch_.service.empty();
   if (is_first || watch.diverted != watch_.diverted) poll_at(play_.now());
   watch_ = std::move(watch);
-  const auto nodes = std::views::keys(watch_.servers);
-  outages_.keep({nodes.begin(), nodes.end()});
   requests_.watch(watch_, play_.now());
   deaths_.watch(watch_, play_.now());
   outlook_.watch(watch_.gateway, kStartPeriod, play_.now());
@@ -81,14 +83,13 @@ void Watcher::watch(core::DirectorWatch watch, Index applied) {
 void Watcher::probed(const core::Sample& sample, core::Outcome counted) {
   starting_.probed(sample);
   if (requests_.probed(sample, counted)) poll_at(play_.now());
-  if (sample.skipped) return;
-  if (sample.from != core::From::Director) outages_.probed(sample, counted);
 }
 
 std::map<std::string, std::string> Watcher::outage_reports() {
-  outages_.take_models(list_.models, list_.loaded);
-  outages_.judge(play_.now());
-  return core::outage_facts(watch_.service, outages_, {}, play_.now());
+  core::ServiceRecord& record = requests_.record();
+  record.parts.take_models(list_.models, list_.loaded);
+  outages_.judge(record, play_.now());
+  return core::outage_facts(watch_.service, record, outages_, {}, play_.now());
 }
 
 void Watcher::poll_at(core::Time due) {
@@ -104,7 +105,7 @@ void Watcher::poll() {
   const core::Time now = play_.now();
   requests_.watch(watch_, now);
   deaths_.watch(watch_, now);
-  const bool lists = requests_.needs_requests(now) || outages_.needs_requests(now);
+  const bool lists = requests_.needs_requests(now);
   const bool closely = watch_.closely || requests_.suspects();
   const gateway::Reply reply =
       gateway_.carry_out(gateway::Survey{.service = config_.name, .requests = lists});
@@ -123,7 +124,6 @@ void Watcher::poll() {
     poll_at(now);
   }
   send_suspicions();
-  outages_.polled(watch_, look, requests_.unheard().empty(), requests_.suspicions().stalled, now);
   view.seen = applied_;
   view.hung = offers_.reports();
   view.deaths = deaths_.reports(now);
@@ -178,13 +178,11 @@ void Watcher::heard(const gateway::Report& report) {
     const core::RescuedRequest request = directors::rescued_request_of(*rescue).value();
     requests_.rescued(request, now);
     deaths_.rescued(request, now);
-    outages_.rescued(request, now);
   } else if (const auto* attempt = std::get_if<gateway::AttemptReport>(&report)) {
     const core::EndedRequest request = directors::ended_request_of(*attempt, 1);
     deaths_.heard(request, now);
     if (requests_.heard(request, now)) poll_at(now);
     call_probes();
-    if (requests_.unheard().empty()) outages_.ended(request, now);
   }
 }
 

@@ -26,7 +26,8 @@ class Watcher {
     std::function<void(core::DirectorView)> report;
   };
 
-  Watcher(Play& play, Nodes& nodes, std::size_t member, GatewayProxy& gateway, Hooks hooks);
+  Watcher(Play& play, Nodes& nodes, std::size_t member, std::shared_ptr<core::WorkRecords> records,
+          GatewayProxy& gateway, Hooks hooks);
 
   /// `applied`: the log index that it is as of.
   void watch(core::DirectorWatch watch, Index applied);

@@ -50,7 +50,8 @@ Fleet::Fleet(std::uint64_t seed, const Order& order)
   for (std::size_t i = 0; i < servers_.size(); ++i)
     servers_by_name_.emplace("s" + std::to_string(i), i);
   for (const char* name : {kAtDirector, "m2", "m3"}) {
-    observers_.push_back(std::make_unique<Observer>(*this, name, rng_.split()));
+    const auto records = observers_.empty() ? records_ : std::make_shared<core::WorkRecords>();
+    observers_.push_back(std::make_unique<Observer>(*this, name, records, rng_.split()));
   }
 }
 
@@ -293,7 +294,6 @@ void Fleet::heard(std::string_view line) {
   if (!logged_) return;
   const auto request = directors::haproxy::read_log_line(line, 1);
   FETTLE_ASSERT(request);
-  outage_judge_.ended(*request, time_of(clock_.now()));
   if (requests_.heard(*request, time_of(clock_.now()))) {
     clock_.after(Instant{0}, [this] { look_at_director(); });
   }
@@ -302,7 +302,6 @@ void Fleet::heard(std::string_view line) {
 
 void Fleet::probed(const std::string& observer, const core::Sample& sample, core::Outcome counted) {
   if (observer != kAtDirector) return;
-  outage_judge_.probed(sample, counted);
   if (requests_.probed(sample, counted)) look_at_director();
 }
 
@@ -358,10 +357,9 @@ void Fleet::look_at_director() {
   requests_.watch(watch, now);
   const core::UserRequests::Log log{.path = logged_ ? "requests.sock" : "", .problem = {}};
   divert(watch.diverted);
-  const core::DirectorLook seen =
-      users_->look(requests_.needs_requests(now) || outage_judge_.needs_requests(now));
-  if (!order_.llm_case.empty()) judge_outage(watch, seen);
+  const core::DirectorLook seen = users_->look(requests_.needs_requests(now));
   core::DirectorView view = requests_.take(seen, log, now, now);
+  if (!order_.llm_case.empty()) judge_outage(watch.service);
   call_probes();
   view.seen = Index{index_};
   auto news = core::news_of(engine_.state(), {kAtDirector, {{watch.service, std::move(view)}}});
@@ -378,15 +376,12 @@ void Fleet::look_at_director() {
 }
 
 /// Only for LLM traffic: a fleet that the seed draws may really turn most requests away.
-void Fleet::judge_outage(const core::DirectorWatch& watch, const core::DirectorLook& seen) {
+void Fleet::judge_outage(const std::string& service) {
   const core::Time now = time_of(clock_.now());
-  const auto nodes = std::views::keys(watch.servers);
-  outage_judge_.keep({nodes.begin(), nodes.end()});
-  outage_judge_.polled(watch, seen, logged_, requests_.suspicions().stalled, now);
   core::MemberFacts facts = engine_.state().members.at(kAtDirector);
-  outage_judge_.judge(now);
+  outage_judge_.judge(requests_.record(), now);
   auto lacks = observers_.front()->warnings();
-  lacks.merge(core::outage_facts(watch.service, outage_judge_, {}, now));
+  lacks.merge(core::outage_facts(service, requests_.record(), outage_judge_, {}, now));
   if (std::exchange(facts.lacks, lacks) == lacks) return;
   apply(core::command::UpdateMembers{.facts = {std::move(facts)}});
 }

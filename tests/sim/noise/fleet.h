@@ -75,7 +75,7 @@ class Fleet {
   void watch();
   void wake();
   void look_at_director();
-  void judge_outage(const core::DirectorWatch& watch, const core::DirectorLook& seen);
+  void judge_outage(const std::string& service);
   void divert(const std::set<std::string>& nodes);
   void call_probes();
   void fail();
@@ -96,7 +96,9 @@ class Fleet {
   std::unique_ptr<Users> users_;
   std::vector<std::unique_ptr<Observer>> observers_;
   bool logged_;  // the director has a log of its requests; else its counters must do
-  core::UserRequests requests_;
+  std::shared_ptr<core::WorkRecords> records_ =
+      std::make_shared<core::WorkRecords>();  // of kAtDirector
+  core::UserRequests requests_{records_};
   core::OutageJudge outage_judge_;
   core::Engine engine_;
   std::uint64_t index_ = 0;

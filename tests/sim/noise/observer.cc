@@ -22,8 +22,9 @@ constexpr Work kCanary{.size = 0.05, .prompt_tokens = 30, .output_tokens = 8};
 
 }  // namespace
 
-Observer::Observer(Fleet& fleet, std::string name, Rng rng)
-    : fleet_(fleet), name_(std::move(name)), rng_(rng) {
+Observer::Observer(Fleet& fleet, std::string name, std::shared_ptr<core::WorkRecords> records,
+                   Rng rng)
+    : fleet_(fleet), name_(std::move(name)), rng_(rng), judge_(std::move(records)) {
   fall_ill();
 }
 

@@ -16,7 +16,7 @@ class Fleet;
 
 class Observer {
  public:
-  Observer(Fleet& fleet, std::string name, Rng rng);
+  Observer(Fleet& fleet, std::string name, std::shared_ptr<core::WorkRecords> records, Rng rng);
 
   void watch(const std::vector<core::Watch>& watches);
   void hurry(const std::string& node, core::Duration gap, core::Question which);

@@ -41,7 +41,7 @@ std::optional<ActivitySign> sign_of(GpuUse gpu) {
 /// The wait is worth a report. A compiler or a load explains even a short one.
 bool NodeActivity::matters() const {
   if (life_.wait.since == kNever) return false;
-  if (life_.hangs_at_rest || life_.health_fails_since != kNever) return true;
+  if (life_.hang != Hang::None || health().fails_since != kNever) return true;
   const auto& signs = life_.usage.preparation();
   const bool loads =
       signs.contains(ActivitySign::Compiler) || signs.contains(ActivitySign::DataMoved);
@@ -53,13 +53,13 @@ bool NodeActivity::matters() const {
   const bool goes_on =
       life_.report.is == Activity::Preparing && life_.progress_at < life_.reported_at;
   if (!signs.empty() && (stands() || unanswered || goes_on)) return true;
-  const bool by_counters = life_.wait.since == counters_.still_since;
-  return (by_counters ? counters_.read_at : last().at) - life_.wait.since >= kActivityGrain;
+  const bool by_counters = life_.wait.since == counters().still_since();
+  return (by_counters ? counters().read_at() : last().at) - life_.wait.since >= kActivityGrain;
 }
 
 std::set<ActivitySign> NodeActivity::signs() const {
   using enum ActivitySign;
-  if (activity() == Activity::Stopped) return {};
+  if (life_.state == Activity::Stopped) return {};
   std::set<ActivitySign> signs{life_.usage.cpu_rests() ? CpuRests : CpuWorks};
   for (const auto& [sign, left] : life_.usage.preparation()) signs.insert(sign);
   if (const auto gpu = sign_of(last().gpu)) signs.insert(*gpu);
@@ -72,10 +72,12 @@ std::set<ActivitySign> NodeActivity::signs() const {
 
 /// The whole length of the present wait, if the node goes on as it does now.
 std::optional<AppliedLimit> NodeActivity::limit() const {
-  const Activity is = activity();
-  const bool rests = life_.hangs_at_rest || is == Activity::Idle || is == Activity::Stopped;
-  if (rests && !life_.wait.hung) return rest_limit();
-  if (!works() && !life_.wait.hung) return std::nullopt;
+  const Activity is = life_.state;
+  if (life_.hang == Hang::QueueStands)
+    return AppliedLimit{HangLimit::Silence, settings_.hang_after};
+  const bool rests = life_.hang == Hang::AtRest || is == Activity::Idle || is == Activity::Stopped;
+  if (rests && !hangs_by_counters()) return rest_limit();
+  if (!works() && !hangs_by_counters()) return std::nullopt;
   if (is == Activity::Preparing) return AppliedLimit{HangLimit::Preparing, settings_.hang_after};
   const Duration plain = patience().limit_of(busy_row());
   const Duration more = last().at - life_.wait.since + time_left() - plain;
@@ -83,15 +85,17 @@ std::optional<AppliedLimit> NodeActivity::limit() const {
   if (is == Activity::Progress || length >= settings_.hang_after)
     return AppliedLimit{HangLimit::Silence, settings_.hang_after};
   if (!is_timed()) return AppliedLimit{HangLimit::Computing, length};
-  const bool by_steps = counters_.limit.row == HangLimit::Steps;
-  return AppliedLimit{by_steps ? busy_row() : counters_.limit.row, length};
+  const bool by_steps = counters_limit().row == HangLimit::Steps;
+  return AppliedLimit{by_steps ? busy_row() : counters_limit().row, length};
 }
 
 /// The limit of a spin that began now. A GPU shows its neighbours only while they work.
 ActivityReport NodeActivity::usual_report() const {
   constexpr Duration kDoubtLasts = std::chrono::minutes(10);
   ActivityReport report;
-  if (!sees_engine() || !counters_.knows_steps) return report;
+  if (!sees_engine() || !counter_options_ ||
+      counters().steps.usual_limit(*counter_options_).row != HangLimit::Steps)
+    return report;
   for (const auto& [sign, seen_at] : gpu_doubts_) {
     if (last().gpu != GpuUse::NoGpu && last().at - seen_at < kDoubtLasts) report.signs.insert(sign);
   }
@@ -107,14 +111,14 @@ ActivityReport NodeActivity::usual_report() const {
 
 void NodeActivity::update_report() {
   ActivityReport now =
-      matters() ? ActivityReport{activity(), signs(), works(), limit()} : usual_report();
+      matters() ? ActivityReport{life_.state, signs(), works(), limit()} : usual_report();
   // Behind a closed port, the rules of a start apply.
   now.works = now.works && last().port_open;
-  const bool hung = life_.wait.hung || life_.hangs_at_rest;
+  const bool hung = life_.hang != Hang::None;
   if (now.works) life_.works_at = last().at;
   // The observers' failures from a wait that has ended well outlast it by some probes.
   constexpr Duration kObserversLag = std::chrono::seconds(30);
-  const Time good_news = std::max(life_.progress_at, life_.health_recovered_at);
+  const Time good_news = std::max(life_.progress_at, health().recovered_at);
   const bool ended_well = life_.works_at && good_news > *life_.works_at - kActivityGrain &&
                           last().at - *life_.works_at < kObserversLag;
   if (now.is == Activity::None && ended_well) {
@@ -137,13 +141,13 @@ void NodeActivity::add_readings(Sample& sample) const {
   constexpr double kHundredths = 100;
   const ActivityReport& report = life_.report;
   const Duration idle = life_.usage.idle_for();
-  const Time waits_since = std::min({life_.work.since(), life_.health_fails_since, last().at});
+  const Time waits_since = std::min({life_.work.since(), health().fails_since, last().at});
   Values& readings = sample.readings;
   readings["cpu"] = std::round(life_.usage.cores() * kHundredths) / kHundredths;
   readings["idle"] = whole_seconds_of(idle);
   readings["activity"] = std::string(to_string(report.is));
   readings[kWaited] = whole_seconds_of(std::min(rests_for(), last().at - waits_since));
-  const bool starts = life_.served_at == kNever && life_.health_fails_since != kNever;
+  const bool starts = life_.served_at == kNever && health().fails_since != kNever;
   readings[kPreparing] = report.works && report.is == Activity::Preparing && !starts;
   if (sees_engine()) readings["hindered"] = !life_.usage.preparation().empty();
   if (!queues_.empty() && life_.served_at != kNever) {
@@ -160,36 +164,31 @@ void NodeActivity::add_readings(Sample& sample) const {
   }
 }
 
-void NodeActivity::add_start(Sample& sample) {
-  constexpr Duration kReportedMax = std::chrono::hours(48);
-  const Time now = last().at;
-  StartReport& start = sample.host.start;
-  start.idle = std::min(now - life_.start_worked_at, life_.usage.idle_for()) >= kIdleStartFor;
-  start.served = life_.served_at != kNever;
-  if (start.served && !life_.start_took)
-    life_.start_took = reading_in<Duration>(sample.readings, "age");
-  const Duration shown = start.took > Duration{0} ? start.took : Duration::max();  // by its log
-  start.took =
-      start.served ? std::min(life_.start_took.value_or(kReportedMax), shown) : Duration{0};
-  if (start.served || !last().may_start) return;
-  const Time prepared_at = life_.usage.prepared_at();
-  start.advances = prepared_at != Time{} && now - prepared_at < kIdleStartFor;
-  const Duration spun = std::min(life_.start_spun, kReportedMax);
-  const Duration grain = spun < kHangAfter ? kActivityGrain : kHangAfter / 2;
-  if (spun >= kIdleStartFor) start.spun = spun / grain * grain;
+void NodeActivity::enter_in_record(const Sample& sample) const {
+  ProcessActivity& activity = record_->activity;
+  activity.read_at = sample.at;
+  activity.prepares = reading_in<bool>(sample.readings, kPreparing) == true;
+  activity.is_stuck = life_.report.is == Activity::Stopped || life_.hang != Hang::None;
+  activity.idle_for = gpu_rests() ? life_.usage.idle_for() : Duration{0};
+  activity.may_be_proxy = sample.readings.contains(kIdleUnknown);
+  activity.queue_stalls =
+      reading_in<bool>(sample.readings, kQueueStalls).value_or(activity.queue_stalls);
+  record_->counters.steps.host(sees_engine(), life_.wait.prepared + life_.wait.without_cpu);
 }
 
+/// A queue that stands at a busy node may be one long job, so without a hang it is only a warning.
 void NodeActivity::add_hang(Sample& sample) const {
   const ActivityReport& report = life_.report;
-  sample.outcome = Outcome::NoProgress;
-  sample.host.remedy = Remedy::Restart;
-  if (life_.hangs_at_rest && life_.queue.has_jobs(last().at) && report.is == Activity::Idle) {
+  const bool at_rest = life_.hang == Hang::AtRest;
+  if (life_.hang == Hang::None || life_.hang == Hang::QueueStands) {
+    sample.detail = "no job has left its queue for " + to_string(settings_.hang_after);
+  } else if (at_rest && life_.queue.has_jobs(last().at) && report.is == Activity::Idle) {
     sample.detail = "its processes are idle while jobs wait in its queue";
-  } else if (life_.hangs_at_rest && gpu_rests() && life_.usage.cpu_rests()) {
+  } else if (at_rest && gpu_rests() && life_.usage.cpu_rests()) {
     sample.detail = "its processes use neither CPU nor GPU while requests wait";
   } else if (report.is == Activity::Stopped) {
     sample.detail = "a signal has stopped its process while requests wait";
-  } else if (life_.hangs_at_rest) {
+  } else if (at_rest) {
     sample.detail = "it hangs: its health path is silent (" + to_string(report) + ")";
   } else {
     sample.detail = "it hangs: its counters have stopped (" + to_string(report) + ")";
@@ -197,6 +196,13 @@ void NodeActivity::add_hang(Sample& sample) const {
     sample.readings[kWaited] = waited;
     sample.measurement = {Measurement::Of::Pause, seconds_in(waited), std::nullopt,
                           seconds_in(report.limit.value_or(AppliedLimit{}).length)};
+  }
+  if (life_.hang == Hang::None) {
+    sample.outcome = Outcome::Warned;
+    sample.detail += ". If no job takes so long, set `hang_after`, and Fettle restarts it then";
+  } else {
+    sample.outcome = Outcome::NoProgress;
+    sample.host.remedy = Remedy::Restart;
   }
   sample.host.text = sample.detail;
 }

@@ -1,10 +1,13 @@
 // LastingErrors: decides on its own host that a node without a canary is broken, because its users'
 // requests fail. Bad input can give 500 too, so it takes one of these, with no success in between:
 //
-//   - five different requests have failed, the last one after all earlier work had ended;
-//   - two have failed, and the log has a fatal GPU error.
+//   failures                               the node                     another restart
+//   five different ones, with a 5xx        has ended all earlier work   once it has served again
+//   two, with a 5xx                        logs a fatal GPU error       the same
+//   five different ones, over two minutes  does no other work           after a day
 //
-// If nothing is served after the restart, further failures are only a warning for a day. Pure.
+// Only the last row counts status 503, a dropped connection and an error event. Where no restart is
+// allowed, the failures are a warning. Pure.
 #pragma once
 
 #include <optional>
@@ -17,14 +20,14 @@ namespace fettle::core {
 
 class LastingErrors {
  public:
-  static constexpr std::size_t kDifferentRequests = 5;
+  static constexpr Duration kLastingFor = std::chrono::minutes(2);
   static constexpr Duration kNoRepeatFor = std::chrono::hours(24);
 
   struct Node {
     const WorkFacts& work;
     Time opened_at;       // the port of its present process
-    bool rests = false;   // its processes are idle
-    Duration hang_after;  // the longest wait for that
+    Duration idle_for;    // its processes
+    Duration hang_after;  // the longest wait for them to be idle
   };
 
   /// Takes a sample of the probe `process` that has passed, and may make it a failure or a warning.
@@ -38,16 +41,27 @@ class LastingErrors {
   struct Streak {
     Time follows;  // that response, or the opening of its port
     Time began = kNever;
-    Time rested_at = kNever;
+    Time rested_at = kNever;  // when its processes were first idle
+    Time paused_at;           // when they were last idle, if only for a moment
     bool gpu_failed = false;
     std::string finding;  // empty: they do not show a fault yet
+    bool is_slow_rule = false;
+  };
+  /// The newest restart that it has asked for.
+  struct Restart {
+    Time at;
+    Time of;  // Node::opened_at of that process
   };
 
-  [[nodiscard]] std::string find(std::span<const FailedRequest> failed, const Node& node) const;
+  [[nodiscard]] std::string find_quickly(std::span<const FailedRequest> failed,
+                                         const Node& node) const;
+  [[nodiscard]] std::string find_slowly(std::span<const FailedRequest> failed,
+                                        const Node& node) const;
+  bool may_restart(const Node& node, Time now);
 
   Streak streak_;
-  Time restarted_for_ = kNever;  // when it asked for a restart, after which nothing was served
-  Time asked_of_;                // Node::opened_at of that process
+  std::optional<Restart> restart_;  // after which nothing was served
+  std::optional<Time> slow_restart_at_;
 };
 
 }  // namespace fettle::core

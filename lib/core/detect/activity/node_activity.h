@@ -1,17 +1,26 @@
-// NodeActivity: the one reading of whether a node works, made on its own host. It serves hangs,
-// starts and failing health paths alike. Pure; it has no clock.
+// NodeActivity: the one judge of whether a node's processes work, on their own host. It serves
+// hangs, starts and failing health paths alike. It reads the node's WorkRecord, and enters its
+// result there. Pure; it has no clock.
 //
-//   while work waits  sign                                            a hang after
-//   stopped           a signal has stopped a process                  `idle`
-//   progress          counters move, tokens flow, or work completes   never
-//   preparing         memory grows, data moves, or a compiler runs    `hang_after`
-//   idle              it uses neither CPU nor GPU                     `idle`
-//   computing         its GPU rests, or cannot be read                `computing`
-//   spinning          it is busy, and shows nothing else              `steps` or `shared_gpu`
+// Each sample puts the node into the first of these states that applies (find_state()):
 //
-// The last column names rows of kHangLimits. Only counters that stand still confirm the hang of a
-// busy node. Until its limit is over, the report says that it works, which holds back the shorter
-// limits of the cluster (health/hangs.h).
+//   state      sign                                            work that waits is a hang after
+//   Stopped    a signal has stopped a process                  `idle`
+//   Progress   counters move, tokens flow, or work completes   never
+//   Preparing  memory grows, data moves, or a compiler runs    `hang_after`
+//   Idle       it uses neither CPU nor GPU                     `idle`
+//   Computing  its GPU rests, or it has no counters            `computing`
+//   Spinning   it is busy, and shows nothing else              `steps` or `shared_gpu`
+//
+// The last column names rows of kHangLimits. Until its limit is over, the report says that the node
+// works, which holds back the shorter limits of the cluster (health/hangs.h). Then a hang is
+// confirmed in one of these ways (find_hang()), and lasts for as long as its evidence does:
+//
+//   hang           in the states                    evidence
+//   AtRest         Stopped, Idle                    work waits
+//   CountersStand  Preparing, Computing, Spinning   the counters stand still with work
+//   QueueStands    Preparing, Computing, Spinning   its queue stands for the operator's
+//   `hang_after`
 //
 // The watched processes may be a wrapper or a proxy, which is idle while the engine works. So they
 // confirm a hang only if they are known as an engine, were seen busy, or one of them is stopped.
@@ -30,88 +39,74 @@
 #include "core/detect/activity/idle_floor.h"
 #include "core/detect/activity/job_queue.h"
 #include "core/detect/activity/lasting_errors.h"
+#include "core/detect/activity/start_activity.h"
 #include "core/detect/activity/usage_meter.h"
 #include "core/detect/activity/waiting_work.h"
+#include "core/detect/record/work_record.h"
 #include "core/model/sample.h"
 
 namespace fettle::core {
 
-/// What this member's probes of the engine's counters show. Signals makes it.
-struct CounterFacts {
-  bool exist = false;         // this member has read counters of the present process
-  bool are_fresh = false;     // the newest reading speaks of now
-  Time read_at, read_before;  // the newest two readings
-  Time moved_after;           // they have moved at some time after this
-  Time still_since = kNever;  // they have stood with work since then
-  bool has_work = false;      // a slot or a canary shows that, and not only a gauge
-  bool reads_prompt = false;
-  AppliedLimit limit;        // StepLimit::limit()
-  bool knows_steps = false;  // a hang within a response would get the row `steps`
-};
-
-/// What the probes are to do next for NodeActivity.
+/// What the probes are to do next.
 struct ActivityNeeds {
   bool canary = false;
-  bool counters = false;                // a reading now, because the limit is over
+  bool counters = false;                // a reading now, as when a limit is over
   bool details = false;                 // the parts of a ProcessSample that cost more to read
   std::optional<Time> gpu_error_since;  // a search of the log, for NodeActivity::gpu_failed()
 };
 
 class NodeActivity {
  public:
+  /// `record` outlives it.
+  explicit NodeActivity(WorkRecord& record) : record_(&record) {}
+
   void watch(const Watch& watch);
   /// Any probe of this member other than `process`.
   void probed(const Question& question, const Sample& sample, Outcome seen);
   /// Takes a sample of the probe `process`, and adds the reading to it. A hang makes it a failure.
-  ActivityNeeds read(Sample& sample, const CounterFacts& counters);
+  ActivityNeeds read(Sample& sample);
   /// The node's log has a fatal GPU error.
   void gpu_failed() { errors_.gpu_failed(); }
 
   [[nodiscard]] const ActivityReport& report() const { return life_.report; }
-  /// The host sees all of the node's processes, and the engine computes in them.
-  [[nodiscard]] bool sees_engine() const;
-  /// Counters that stand still have confirmed a hang.
-  [[nodiscard]] bool hangs_by_counters() const { return life_.wait.hung; }
-  /// Of the present wait, the time that says nothing of the length of a step.
-  [[nodiscard]] Duration excused() const { return life_.wait.prepared + life_.wait.without_cpu; }
+  [[nodiscard]] bool hangs_by_counters() const { return life_.hang == Hang::CountersStand; }
 
  private:
+  enum class Hang : std::uint8_t { None, AtRest, CountersStand, QueueStands };
+
   /// One spell without progress.
   struct Wait {
     Time since = kNever;
     HangClock clock;
     Duration prepared{0};
     Duration without_cpu{0};
-    bool hung = false;
   };
   /// What is known of one start of the node.
   struct Life {
     std::uint64_t id = 0;  // HostReport::life
+    Activity state = Activity::None;
+    Hang hang = Hang::None;
+    Wait wait;
+
     UsageMeter usage;
     WaitingWork work;
     JobQueue queue;
-    Time remote_data_at;  // it last received something on a connection that it had opened
-    Wait wait;
+    StartActivity start;
+    Time opened_at = kNever;       // its port
+    Time served_at = kNever;       // its first request, which ends the start
+    Time progress_at;              // its newest progress came after this
+    Time waited_at;                // when work last waited
+    Time remote_data_at;           // it last received something on a connection that it had opened
+    bool has_rested = false;       // with an open port, so a wrapper's start-up is over
+    bool hung_while_busy = false;  // and it has made no progress since
+
     ActivityReport report;
     Time reported_at;
     std::optional<Time> works_at;  // a wait was last reported as work
     bool reported_hang = false;
-    Time opened_at = kNever;  // its port
-    Time served_at = kNever;  // its first request, which ends the start
-    Time progress_at;         // its newest progress came after this
-    Time waited_at;           // when work last waited
-    Time health_fails_since = kNever;
-    Time health_recovered_at;
-    bool health_is_silent = false;
-    std::string failing_probe;
-    bool has_rested = false;  // with an open port, so a wrapper's start-up is over
-    bool hangs_at_rest = false;
-    bool hung_while_busy = false;  // and it has made no progress since
-    std::optional<Duration> start_took;
-    Time start_worked_at;    // the start last showed anything at all
-    Duration start_spun{0};  // it has not advanced for so long
   };
 
+  // Following the samples.
   void begin_life(std::uint64_t id);
   void take(ProcessSample sample);
   void add_users_work(ProcessSample& sample);
@@ -119,40 +114,55 @@ class NodeActivity {
   void follow_host(const ProcessSample& sample, const ProcessSample& before);
   void follow_progress(const ProcessSample& sample);
   void follow_wait(Duration passed);
-  void follow_start(const ProcessSample& before);
-  void judge_rest();
-  void judge_standstill();
-  void update_report();
-  void add_readings(Sample& sample) const;
-  void add_start(Sample& sample);
-  void add_hang(Sample& sample) const;
+  [[nodiscard]] Time work_waits_since() const;
 
-  [[nodiscard]] const ProcessSample& last() const { return life_.usage.last(); }
-  [[nodiscard]] bool judges_work() const { return settings_.judges_work || !queues_.empty(); }
-  [[nodiscard]] bool sees_server() const;
-  [[nodiscard]] bool has_canary() const;
-  [[nodiscard]] bool gpu_rests() const;
+  // Deciding, in activity_rules.cc.
+  void decide();
+  void note_standstill();
+  [[nodiscard]] Activity find_state() const;
+  [[nodiscard]] Hang find_hang() const;
+  [[nodiscard]] bool hangs_at_rest() const;
+  [[nodiscard]] bool counters_are_overdue() const;
+  [[nodiscard]] bool queue_is_overdue() const;
+  [[nodiscard]] bool works() const;
+  [[nodiscard]] bool works_without_counters() const;
   [[nodiscard]] bool is_stopped() const;
   [[nodiscard]] bool stands() const;
   [[nodiscard]] bool is_timed() const;
-  [[nodiscard]] Time work_waits_since() const;
-  [[nodiscard]] bool matters() const;
-  [[nodiscard]] bool works() const;
-  [[nodiscard]] Activity activity() const;
+  [[nodiscard]] Duration rests_for() const;
+  [[nodiscard]] std::optional<AppliedLimit> rest_limit() const;
   [[nodiscard]] HangLimit busy_row() const;
   [[nodiscard]] HangClock::Patience patience() const;
   [[nodiscard]] Duration time_left() const;
-  [[nodiscard]] Duration rests_for() const;
-  [[nodiscard]] std::optional<AppliedLimit> rest_limit() const;
+
+  // Describing, in activity_report.cc.
+  void update_report();
+  void enter_in_record(const Sample& sample) const;
+  void add_readings(Sample& sample) const;
+  void add_hang(Sample& sample) const;
+  [[nodiscard]] bool matters() const;
   [[nodiscard]] std::optional<AppliedLimit> limit() const;
   [[nodiscard]] std::set<ActivitySign> signs() const;
   [[nodiscard]] ActivityReport usual_report() const;
 
+  [[nodiscard]] const ProcessSample& last() const { return life_.usage.last(); }
+  [[nodiscard]] bool gpu_rests() const { return life_.usage.gpu_rests(); }
+  [[nodiscard]] const ProbeRecord::HealthPath& health() const { return record_->probes.health; }
+  /// Empty if no probe of them has a part in the verdict.
+  [[nodiscard]] const CounterRecord& counters() const;
+  [[nodiscard]] AppliedLimit counters_limit() const;
+  [[nodiscard]] bool judges_work() const { return settings_.judges_work || !queues_.empty(); }
+  /// The host sees all of the node's processes, and the engine computes in them.
+  [[nodiscard]] bool sees_engine() const;
+  [[nodiscard]] bool sees_server() const;
+  [[nodiscard]] bool has_canary() const;
+
+  WorkRecord* record_;
   HangSettings settings_;
-  bool is_observer_ = false;  // so it would read the counters, if there were any
+  std::optional<Options> counter_options_;  // of the probe that reads the counters
+  bool is_observer_ = false;                // so it would read them, if there were any
   std::vector<std::string> units_;
   Texts queues_;  // by probe: the reading that its `queue` names
-  CounterFacts counters_;
   Life life_;
 
   // These outlast a start, because the same unit starts the same program on the same host.

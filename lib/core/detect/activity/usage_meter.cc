@@ -10,6 +10,7 @@ namespace {
 
 /// Less than this within kSignWithin is no sign, so periodic log lines and probes are none.
 constexpr std::uint64_t kSignBytes = std::uint64_t{1} << 20U;
+constexpr std::uint64_t kBurstBytes = 16 * kSignBytes;
 constexpr Duration kSignWithin = std::chrono::seconds(30);
 /// A build has gaps between its compilers, and a model is copied to the GPU after it is read.
 constexpr Duration kPreparationGap = std::chrono::seconds(30);
@@ -89,12 +90,14 @@ void UsageMeter::follow_preparation(const ProcessSample& sample) {
   std::erase_if(earned_, [](const auto& sign) { return sign.second <= Duration{0}; });
 
   const std::uint64_t growth = own_growth(sample);
-  const bool rests = sample.at - rests_since_ >= kIdleFor;
+  // A compiler that begins at an idle node has not yet used enough CPU time to end its rest.
+  const bool rests = sample.at - rests_since_ >= kIdleFor && sample.at - burst_at_ >= kIdleFor / 2;
+  const bool is_in_worker = worker_has_grown(sample);
   if (!rests) earn(MemoryGrew, growth, sample.at);
   // A compiler needs the CPU, and leaves a GPU alone. NVML shows a load for some seconds longer.
   constexpr Duration kGpuLag = std::chrono::seconds(5);
-  if (rests || (sample.gpu == GpuUse::Busy && sample.at - prepared_at_ >= kGpuLag))
-    earned_.erase(MemoryGrew);
+  const bool gpu_refutes = sample.gpu == GpuUse::Busy && sample.at - prepared_at_ >= kGpuLag;
+  if (rests || (gpu_refutes && !is_in_worker)) earned_.erase(MemoryGrew);
 
   // A web server may spool an upload to a file.
   const std::uint64_t written = excess_over(sample.disk_writes, last_.disk_writes + for_clients_);
@@ -107,12 +110,17 @@ void UsageMeter::follow_preparation(const ProcessSample& sample) {
   prepared_at_ = sample.at;
 }
 
+/// The process on the GPU may only wait for a worker that compiles.
+bool UsageMeter::worker_has_grown(const ProcessSample& sample) {
+  if (!earned_.contains(ActivitySign::MemoryGrew)) off_gpu_before_ = last_.off_gpu_bytes;
+  return sample.off_gpu_bytes >= off_gpu_before_ + kBurstBytes;
+}
+
 /// Requests pile up at a hung node, and take memory there. So growth counts only if a busy thread
 /// has touched it, or if it exceeds what the requests that have just come may need.
 std::uint64_t UsageMeter::own_growth(const ProcessSample& sample) {
   constexpr std::uint64_t kForEachByte = 256;  // a decoded picture, against its JPEG
   constexpr std::uint64_t kForEachClient = kSignBytes / 4;
-  constexpr std::uint64_t kBurstBytes = 16 * kSignBytes;
   for_clients_ = (for_clients_ / 2) + (sample.client_bytes * kForEachByte) +
                  (sample.new_clients * kForEachClient);
   // A thread is known to be busy only after its first whole second.

@@ -30,6 +30,8 @@ class UsageMeter {
   static constexpr double kBusyCores = 0.5;
   /// Samples further apart than this show nothing of the time between them.
   static constexpr Duration kGapMax = std::chrono::seconds(10);
+  /// A sample shows the second before it, and NVML a little more.
+  static constexpr Duration kSampleLag = std::chrono::seconds(2);
 
   /// `is_hung`: the node is probed more often then, which must not make it look busy.
   /// `idle_cores`: so much more CPU is idle too (IdleFloor).
@@ -46,6 +48,9 @@ class UsageMeter {
   /// For how long the processes have used almost no CPU, and no disk or GPU that can be read.
   [[nodiscard]] Duration idle_for() const { return last_.at - std::max(rests_since_, gpu_used_); }
   [[nodiscard]] bool cpu_rests() const { return last_.at - rests_since_ >= kIdleFor; }
+  [[nodiscard]] bool gpu_rests() const {
+    return last_.gpu == GpuUse::Idle || last_.gpu == GpuUse::NoGpu;
+  }
   /// They have used CPU at more than the idle rate since then, however long they rested before.
   [[nodiscard]] bool works_slowly_since(Time since) const;
   /// Since when a stopped process has not run; kNever: none is stopped.
@@ -70,6 +75,7 @@ class UsageMeter {
   void follow_cpu(const ProcessSample& sample, bool follows, bool is_hung);
   void follow_preparation(const ProcessSample& sample);
   [[nodiscard]] Duration idle_cpu() const;
+  bool worker_has_grown(const ProcessSample& sample);
   std::uint64_t own_growth(const ProcessSample& sample);
   void earn(ActivitySign sign, std::uint64_t bytes, Time now);
 
@@ -82,9 +88,10 @@ class UsageMeter {
   Duration had_cpu_for_{0};
   int runnable_ = 0;  // samples in a row
 
-  std::uint64_t memory_peak_ = 0;  // since the last progress
-  std::uint64_t for_clients_ = 0;  // growth that recent requests may still cause
-  std::uint64_t unexplained_ = 0;  // growth in the last sample that no busy thread had touched
+  std::uint64_t memory_peak_ = 0;     // since the last progress
+  std::uint64_t for_clients_ = 0;     // growth that recent requests may still cause
+  std::uint64_t unexplained_ = 0;     // growth in the last sample that no busy thread had touched
+  std::uint64_t off_gpu_before_ = 0;  // the growth that has earned time
   std::map<ActivitySign, Trickle> trickles_;
   std::map<ActivitySign, Duration> earned_;
   Time prepared_at_, burst_at_;

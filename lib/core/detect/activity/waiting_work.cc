@@ -1,5 +1,7 @@
 #include "core/detect/activity/waiting_work.h"
 
+#include "core/detect/track_since.h"
+
 namespace fettle::core {
 
 void WaitingWork::take(const ProcessSample& sample, Duration rests_for, bool is_engine) {

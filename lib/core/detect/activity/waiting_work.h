@@ -2,7 +2,6 @@
 // Where that is in doubt at resting processes, it asks for a canary. Pure.
 #pragma once
 
-#include <algorithm>
 #include <utility>
 
 #include "core/model/process_sample.h"
@@ -13,6 +12,10 @@ class WaitingWork {
  public:
   /// Processes that have rested so long beside a request are suspect.
   static constexpr Duration kSuspectAfter = std::chrono::seconds(3);
+  /// Work must have waited so long without a break at resting processes.
+  static constexpr Duration kCountsAfter = std::chrono::seconds(10);
+  /// There are gaps between canaries, so a wait ends only after this time without work.
+  static constexpr Duration kEndsAfter = std::chrono::seconds(30);
 
   /// `rests_for`: for how long the processes have been idle or stopped. `is_engine`: they would
   /// not rest if the node worked.
@@ -34,10 +37,5 @@ class WaitingWork {
   Time next_canary_;
   bool wants_canary_ = false;
 };
-
-/// Keeps in `since` when `holds` became true; kNever while it is false.
-inline void track_since(Time& since, bool holds, Time now) {
-  since = holds ? std::min(since, now) : kNever;
-}
 
 }  // namespace fettle::core

@@ -5,26 +5,28 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/detect/engine_counters.h"
+#include "core/detect/record/counter_record.h"
 #include "core/detect/requests/users_say.h"
 
 namespace fettle::core {
 
 class BypassWatch {
  public:
-  static constexpr Duration kLastsFor = std::chrono::minutes(10);
+  static constexpr Duration kLastsFor = kBypassLastsFor;
   /// An operator's single test is no bypass.
   static constexpr int kSightingsMin = 3;
 
+  /// `before`: the record without this reading.
   /// `known_work_until`: when the gateway or a probe last had a request there; kNever: one runs.
   /// `may_go_on`: the engine may still work on that, although its client has left.
   /// True: this reading shows the bypass.
-  bool read(const EngineCounters& counters, Time known_work_until, bool may_go_on, Time now) {
+  bool read(const EngineCounters& counters, const CounterRecord& before, Time known_work_until,
+            bool may_go_on, Time now) {
     constexpr Duration kCountersLag = std::chrono::seconds(2);
     if (!counters.running) return false;
-    const auto before = std::exchange(heartbeat_, counters.heartbeat);
-    const bool works = (before && counters.heartbeat > before) || counters.requests() > 1;
-    if (std::exchange(read_at_, now) - kCountersLag <= known_work_until) {
+    const std::optional<double> heartbeat = before.newest().heartbeat;
+    const bool works = (heartbeat && counters.heartbeat > heartbeat) || counters.requests() > 1;
+    if (before.read_at() - kCountersLag <= known_work_until) {
       may_go_on_ = may_go_on_ || may_go_on;
       return false;
     }
@@ -34,8 +36,6 @@ class BypassWatch {
     sightings_ = std::min(sightings_ + 1, kSightingsMin);
     return sightings_ == kSightingsMin;
   }
-
-  [[nodiscard]] Time read_at() const { return read_at_; }
 
   /// What the gateway says, less all that rests on its seeing every request.
   [[nodiscard]] UsersSay discount(UsersSay users, Time now) const {
@@ -48,8 +48,7 @@ class BypassWatch {
   }
 
  private:
-  std::optional<double> heartbeat_;
-  Time read_at_, seen_at_;
+  Time seen_at_;
   int sightings_ = 0;
   bool may_go_on_ = false;
 };

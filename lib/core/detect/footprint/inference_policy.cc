@@ -45,16 +45,14 @@ void InferencePolicy::follow_users(const NodeSituation& node) {
 }
 
 /// Counters show users that pass by the load balancer, unless a probe may have moved them.
-void InferencePolicy::read_counters(const Sample& sample) {
+void InferencePolicy::read_counters(const Sample& sample, const CounterRecord& record) {
   constexpr Duration kCountersLag = std::chrono::seconds(1);
   const EngineCounters counters = EngineCounters::in(sample.readings);
   if (counters.heartbeat && counters.waiting) sees_work(sample.at);
-  const bool may_be_own = !read_at_ || *read_at_ - kCountersLag <= own_work_until_;
-  const bool moved =
-      counters.heartbeat && std::exchange(heartbeat_, counters.heartbeat) != counters.heartbeat;
-  const bool is_used = may_be_own ? counters.requests() > 2 : moved || counters.requests() > 0;
+  const bool may_be_own = record.read_before() - kCountersLag <= own_work_until_;
+  const bool is_used =
+      may_be_own ? counters.requests() > 2 : record.has_changed() || counters.requests() > 0;
   if (is_used && !has_other_observers_) used_at_ = sample.at;
-  if (counters.running) read_at_ = sample.at;
 }
 
 bool InferencePolicy::is_needed(const Canary& canary, const NodeSituation& node) {
@@ -66,7 +64,7 @@ bool InferencePolicy::is_needed(const Canary& canary, const NodeSituation& node)
                             users.stands_for >= kStandsFor ||
                             users.trouble.concerns(canary.model, asked.asked_at) ||
                             std::max(users.doubted_at, users.failed_at) > sent.passed_at;
-  const bool is_owed = canary.is_awaited || asked.passes < kFirstCanaries ||
+  const bool is_owed = canary.is_awaited || node.is_untimed || asked.passes < kFirstCanaries ||
                        node.now < asked.proof_waits_until ||
                        !is_within(sent.compared_at, kComparesEvery, node.now);
   return !canary.yields || !node.hints.may_skip || is_suspected || is_owed;
@@ -104,7 +102,7 @@ InferencePolicy::Decision InferencePolicy::canary(const Canary& canary, const No
   if (is_needed(canary, node)) return {};
   if (asked.evicts && is_within(checked_at_, kIdleAfter, node.now))
     return {Skip, "users' responses stand in for it"};
-  if (canary.takes_turn && node.users.activity.work.waits_since != kNever &&
+  if (canary.takes_turn && node.users.activity.waits &&
       node.now - canaries_[canary.probe].at < kTurnGap)
     return {Skip, "users' requests come first"};
   if (!is_idle(node.now)) return {};
@@ -174,7 +172,7 @@ bool InferencePolicy::excuses_silence(const NodeSituation& node) const {
 }
 
 void InferencePolicy::probed(const Question& question, const Sample& sample,
-                             const Judgement& judgement, Time now) {
+                             const Judgement& judgement, const CounterRecord& counters, Time now) {
   if (is_canary(question)) return take_canary(sample, judgement, now);
   // Once the health path has failed `fall` times, the judge forgets what the canary has found.
   const bool health_fails =
@@ -184,7 +182,7 @@ void InferencePolicy::probed(const Question& question, const Sample& sample,
   if (health_fails || is_death(judgement.counted) || judgement.counted == Outcome::NoProgress ||
       judgement.needs.canary)
     call();
-  if (is_progress(question) && sample.outcome == Outcome::Pass) read_counters(sample);
+  if (is_progress(question) && sample.outcome == Outcome::Pass) read_counters(sample, counters);
 }
 
 void InferencePolicy::take_canary(const Sample& sample, const Judgement& judgement, Time now) {

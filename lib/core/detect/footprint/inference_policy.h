@@ -35,6 +35,7 @@ struct NodeSituation {
   bool changes_model = false;    // a user waits for a model that the node has yet to load
   bool sleeps = false;           // the node is known to unload its model when it is idle
   bool may_sleep = false;        // it is a llama-server whose flags are not known
+  bool is_untimed = false;       // StepLimit::needs_canary()
 
   /// A canary waits or has failed there, or users wait in vain.
   [[nodiscard]] bool is_suspect() const;
@@ -95,8 +96,9 @@ class InferencePolicy {
   /// to a model that it is stopping, which then takes 10 s longer.
   [[nodiscard]] bool may_read_counters(bool is_router, const NodeSituation& node) const;
 
-  /// Every sample of the node's probes.
-  void probed(const Question& question, const Sample& sample, const Judgement& judgement, Time now);
+  /// Every sample of the node's probes, after its `counters` have got it.
+  void probed(const Question& question, const Sample& sample, const Judgement& judgement,
+              const CounterRecord& counters, Time now);
   /// Another probe calls for a canary, as that of the processes does when they rest under load.
   void call();
   /// True once for each reason to send a canary ahead of its time. The caller asks after each
@@ -140,7 +142,7 @@ class InferencePolicy {
   };
 
   void follow_users(const NodeSituation& node);
-  void read_counters(const Sample& sample);
+  void read_counters(const Sample& sample, const CounterRecord& record);
   void take_canary(const Sample& sample, const Judgement& judgement, Time now);
   bool is_needed(const Canary& canary, const NodeSituation& node);
   bool would_keep_awake(const NodeSituation& node);
@@ -159,8 +161,6 @@ class InferencePolicy {
   Time may_be_used_at_ = kNever;    // a user was seen, or would not have been
   bool has_other_observers_ = false;
   std::optional<Time> sees_work_at_;
-  std::optional<double> heartbeat_;
-  std::optional<Time> read_at_;  // the counters
   Time own_work_until_;
   Time own_prompt_until_;
 

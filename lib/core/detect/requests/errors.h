@@ -6,8 +6,8 @@
 
 #include <cstddef>
 
+#include "core/detect/record/request_table.h"
 #include "core/detect/requests/finding.h"
-#include "core/detect/requests/request_table.h"
 #include "core/model/sample.h"
 
 namespace fettle::core {

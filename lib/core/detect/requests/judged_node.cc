@@ -4,7 +4,6 @@
 #include <ranges>
 #include <utility>
 
-#include "core/detect/outage/outage_judge.h"
 #include "core/model/hang_limits.h"
 
 namespace fettle::core {
@@ -62,13 +61,13 @@ void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, O
 /// Evidence belongs to one life of a process. The breaker's back-off and what is usual outlive it.
 void JudgedNode::begin_life(Time at) {
   found_.restarted_at = at;
-  table_.forget_ended();
+  table().forget_ended();
   canaries_.forget();
   pending_.restarted(at);
   slowness_.forget_spell();
   responses_.restarted();
-  progress_.excuse();
-  progress_.worked(at);
+  progress().excuse();
+  progress().worked(at);
   found_.errors = {};
 }
 
@@ -83,23 +82,23 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
     diverted_at_ = at;
   backup_ = seen->view.backup;
   may_run_ = seen->may_run || !look.counts_running;
-  progress_.counted(look, *seen, at);
-  if (look.counts_running) table_.counted(seen->running, at);
-  slowness_.loaded(double(progress_.running()), progress_.waits().begun,
+  progress().counted(look, *seen, at);
+  if (look.counts_running) table().counted(seen->running, at);
+  slowness_.loaded(double(progress().running()), progress().waits().begun,
                    of_peers(&JudgedNode::slowness_), at);
   const bool listed = look.counts_running && (look.requests || seen->running == 0);
   if (listed) {
-    work_.listed(list, at);
-    for (const Timing& timing : progress_.listed(list, setting.logged, at)) {
+    requests().served.listed(list);
+    for (const Timing& timing : progress().listed(list, setting.logged, at)) {
       time(timing, setting);
       if (setting.rescues) responses_.timed(timing);
     }
-    slowness_.reads_prompts(progress_.prompt_time(progress_.unread_bytes(at)), at);
+    slowness_.reads_prompts(progress().prompt_time(progress().unread_bytes(at)), at);
   }
   // A list leaves out requests that are no inference, such as a monitor's.
   responses_.polled(look.requests && look.requests->whole ? list.size() : seen->running, list, at);
-  if (look.requests && !look.requests->whole && list.empty()) progress_.not_listed();
-  if (listed || !look.counts_running) silence_.update(progress_, at);
+  if (look.requests && !look.requests->whole && list.empty()) progress().not_listed();
+  if (listed || !look.counts_running) silence_.update(progress(), at);
 }
 
 bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
@@ -111,7 +110,7 @@ bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
 void JudgedNode::time_canary(const Sample& canary, const BalancerSetting& setting) {
   Timing timing = timing_of(canary);
   if (timing.complete) canary_work_ = timing.of;
-  const bool ran_alone = progress_.running() == 0 && !may_run_ && table_.newest_end() < canary.at;
+  const bool ran_alone = progress().running() == 0 && !may_run_ && table().newest_end() < canary.at;
   if (canary.outcome == Outcome::Crawls && ran_alone) timing.of = canary_work_.value_or(timing.of);
   time(timing, setting);
 }
@@ -124,9 +123,9 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   // An overtaken attempt adds to the node's pause, so that work can still refute it. Beside another
   // model or rank that works there is no pause, and it has failed.
   const bool works = request.overtaken ? found_.silence.overdue && !found_.silence.stalled
-                                       : progress_.running() > 0 && !stands;
-  if (!outlived) table_.ended(request, works, at);
-  if (!outlived) progress_.ended(request, at);
+                                       : progress().running() > 0 && !stands;
+  if (!outlived) table().ended(request, works, at);
+  if (!outlived) progress().ended(request, at);
   if (!outlived && (request.speaks || !setting.logged)) responses_.ended(request, at);
   const bool whole = request.ending == Ending::Whole;
   const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;
@@ -136,7 +135,7 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   // A request may have been on its way while the load balancer was changed.
   const bool start_known =
       request.speaks ? request.ending != Ending::Repeated && request.ending != Ending::Left
-                     : progress_.running() == 0;
+                     : progress().running() == 0;
   if (found_.diverted && breaker_.is_open() && start_known &&
       at - request.took > diverted_at_ + kCallGap)
     bound_at_ = at;
@@ -155,8 +154,8 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   if (failed) return request.ending == Ending::Cut ? Loss::Cut : Loss::Failed;
   const bool left = request.ending == Ending::Left;
   // The first clients give up before any test knows that the node stands still.
-  const bool in_vain = request.speaks && request.took >= OutageJudge::kPatienceMin &&
-                       progress_.newest().work <= at - request.took;
+  const bool in_vain = request.speaks && request.took >= Progress::kPatienceMin &&
+                       progress().newest().work <= at - request.took;
   if (left && (stands || (in_vain && !request.streamed)))
     return request.streamed ? Loss::Cut : Loss::Failed;
   const bool late = whole ? request.took > Duration{0} && time(timing_of(request, at), setting)
@@ -170,7 +169,7 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
     canaries_.skipped(sample);
     return false;
   }
-  silence_.probed(sample, counted, progress_);
+  silence_.probed(sample, counted, progress());
   // What a node's host reports is no request, and comes as a verdict.
   if (sample.from == From::Host) return false;
   const bool newly_fails = probes_.probed(sample.probe, counted, at);
@@ -178,7 +177,7 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   // An observer that is overloaded itself does not count what it saw.
   const bool doubted = counted == Outcome::CannotProbe && sample.outcome != counted;
   if (sample.canary && (doubted || sample.at < found_.restarted_at)) return newly_fails;
-  if (counted != Outcome::Nothing || !sample.canary) progress_.probed(sample);
+  if (counted != Outcome::Nothing || !sample.canary) progress().probed(sample);
   if (const std::optional<double> queued = EngineCounters::of(sample).waiting) {
     // Requests wait for a moment behind any prompt, which is no reason to spare the node a canary.
     if (std::exchange(queued_, *queued > 0) && queued_) full_at_ = at;
@@ -196,21 +195,23 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
 }
 
 void JudgedNode::find(const BalancerSetting& setting, Time now) {
-  auto responses = double(table_.served());
+  auto responses = double(table().served());
   found_.peers_served_at = {};
   for (const JudgedNode* peer : peers_) {
-    responses += double(peer->table_.served());
-    found_.peers_served_at = std::max(found_.peers_served_at, peer->progress_.newest().responded);
+    responses += double(peer->table().served());
+    found_.peers_served_at = std::max(found_.peers_served_at, peer->progress().newest().responded);
   }
   // The test for errors walks many rows, so it runs only on news, or once a second.
-  const bool news = table_.newest_end() >= tested_at_;
+  const bool news = table().newest_end() >= tested_at_;
   const bool matters = found_.errors.level > TestFinding::None || found_.errors.common;
   if ((news && !found_.errors.common) || (matters && now - tested_at_ >= kCallGap)) {
-    found_.errors = find_errors(table_, of_peers(&JudgedNode::table_), setting.outlier);
+    Peers<RequestTable> theirs;
+    for (const JudgedNode* peer : peers_) theirs.push_back(&peer->table());
+    found_.errors = find_errors(table(), theirs, setting.outlier);
     tested_at_ = now;
   }
   found_.canary = canaries_.worst(now);
-  found_.silence = silence_.find(progress_, of_peers(&JudgedNode::silence_), responses, setting,
+  found_.silence = silence_.find(*record_, of_peers(&JudgedNode::silence_), responses, setting,
                                  found_.has_canary(), returned_at_, now);
   found_.slowness =
       slowness_.find(of_peers(&JudgedNode::slowness_), responses, setting.outlier.latency, now);
@@ -223,12 +224,12 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.setting = setting;
   found_.bound = bound_at_ != Time{} && now - bound_at_ < CircuitBreaker::kHoldMax;
   // Without a log, users' 429 looks like any other 4xx. A canary sees which it is.
-  const bool is_full = found_.canary && found_.canary->full && progress_.running() > 0;
-  found_.may_be_full = (is_full && !setting.logged) || (may_run_ && table_.rejects_as_full());
-  found_.running = progress_.running();
+  const bool is_full = found_.canary && found_.canary->full && progress().running() > 0;
+  found_.may_be_full = (is_full && !setting.logged) || (may_run_ && table().rejects_as_full());
+  found_.running = progress().running();
   found_.all_time_out = all_time_out(now);
-  found_.served_at = progress_.newest().responded;
-  found_.served_began = setting.logged ? progress_.newest().served_began : found_.served_at;
+  found_.served_at = progress().newest().responded;
+  found_.served_began = setting.logged ? progress().newest().served_began : found_.served_at;
 }
 
 void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time now) {
@@ -245,8 +246,8 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   }
   follow_standstill(now);
   if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
-    progress_.excuse();
-    silence_.update(progress_, now);
+    progress().excuse();
+    silence_.update(progress(), now);
     found_.silence = {};
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
@@ -265,8 +266,8 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
       found_.canary_says() == CanaryRecord::Says::Error && found_.peers_canaries_fail != true;
   if (breaker_.cause() == DivertCause::Failures || canary_fails) all.failing.push_back(server);
   if (now < queue_until_) all.full.push_back(server);
-  if (progress_.counters().memory) all.batching.push_back(server);
-  if (silence_.prepares()) all.preparing.push_back(server);
+  if (progress().batches()) all.batching.push_back(server);
+  if (record_->prepares() || record_->elsewhere.prepare()) all.preparing.push_back(server);
 }
 
 /// If the peers' requests time out too, that may be an overload. Without peers it takes more
@@ -274,19 +275,19 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
 bool JudgedNode::all_time_out(Time now) const {
   constexpr std::uint64_t kRequestsMin = 5;
   const Duration least = found_.setting.given_up_after;
-  if (least == Duration{0} || may_run_ || !progress_.clients_gave_up(now)) return false;
+  if (least == Duration{0} || may_run_ || !progress().clients_gave_up(now)) return false;
   // Until the most patient client left, all may have waited behind its one long response.
-  const Duration after = std::max(least, 2 * progress_.unanswered().longest);
-  const bool enough = peers_.empty() ? progress_.unanswered().abandoned >= kRequestsMin
+  const Duration after = std::max(least, 2 * progress().unanswered().longest);
+  const bool enough = peers_.empty() ? progress().unanswered().abandoned >= kRequestsMin
                                      : breaker_.failed_trial() && found_.stands_alone(now);
   return enough && stands_since_ <= now - after;
 }
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.
 void JudgedNode::follow_standstill(Time now) {
-  const bool unused = !breaker_.is_open() && progress_.running() == 0 &&
-                      now - std::max(breaker_.since(), table_.newest_end()) >= kQuietAfter;
-  if (unused || progress_.newest().work > stands_since_) stands_since_ = kNever;
+  const bool unused = !breaker_.is_open() && progress().running() == 0 &&
+                      now - std::max(breaker_.since(), table().newest_end()) >= kQuietAfter;
+  if (unused || progress().newest().work > stands_since_) stands_since_ = kNever;
   const bool alone = peers_.empty() && found_.silence.level >= TestFinding::Suspect;
   if ((alone || breaker_.cause() == DivertCause::Waiting) && stands_since_ == kNever)
     stands_since_ = now - in_duration(found_.silence.in_all);
@@ -300,9 +301,9 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
                            : kCallGap;
   // The gateway acts on a stall at once, so a healthy engine must get to show its work sooner.
   const bool rescues = found_.setting.rescues, silent = found_.silence.level >= TestFinding::Doubt;
-  const bool stands = rescues && silent && progress_.counters_stand();
+  const bool stands = rescues && silent && progress().counters_stand();
   if (silent || (rescues && now < queue_until_)) calls[{name_, kProgress}] = gap;
-  if (stands || now - (gap / 2) >= progress_.waits().next_token)
+  if (stands || now - (gap / 2) >= progress().waits().next_token)
     calls[{name_, kProgress}] = gap / 2;
   if (!found_.canary) return;
   const CanaryRecord::Result& canary = *found_.canary;
@@ -312,7 +313,7 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
         found_.errors.shows(TestFinding::Doubt) && canary.began < found_.errors.last;
     // A first token is nearly overdue, unless the canary finds that its model is not loaded.
     const bool late =
-        now - (3 * gap) >= progress_.waits().first_token && silence_.for_users().unexplained() > 0;
+        now - (3 * gap) >= progress().waits().first_token && silence_.for_users().unexplained() > 0;
     if (unchecked || stands || late || found_.silence.overdue) calls[{name_, kCanary}] = gap;
     return;
   }
@@ -326,15 +327,15 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
 }
 
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
-  view.evidence = probes_.evidence(progress_, silence_, of_peers(&JudgedNode::silence_),
+  view.evidence = probes_.evidence(*record_, silence_, of_peers(&JudgedNode::silence_),
                                    found_.peers_served_at, now);
   pending_.describe(
       {.at = now,
        .runs = runs,
        .uncounted = may_run_,
-       .served_at = progress_.newest().served,
+       .served_at = progress().newest().served,
        .stands_since = peers_.empty() && !breaker_.is_open() ? kNever : stands_since_,
-       .given_up_after = progress_.clients_gave_up(now) ? setting.given_up_after : Duration{0},
+       .given_up_after = progress().clients_gave_up(now) ? setting.given_up_after : Duration{0},
        .setting = setting,
        .has_peers = !peers_.empty(),
        .without_work = in_duration(silence_.in_work().seconds)},
@@ -349,6 +350,8 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
   view.convicted = breaker_.conviction();
   const bool is_accused = view.suspected != DivertCause::None || view.convicted != Conviction::None;
   if (is_accused) view.measurement = measurement_;
+  view.work = record_->shared(shared_, now);
+  shared_ = view.work;
   view.serving =
       !breaker_.is_open() && found_.served_at != Time{} && now - found_.served_at < kQuietAfter;
 }
@@ -361,13 +364,12 @@ UserActivity JudgedNode::activity() const {
   // Without a peer to move to, a stall of a few seconds is not worth a user's cache.
   activity.is_suspected =
       breaker_.is_open() || has_new_errors || (found_.silence.overdue && !peers_.empty());
-  activity.served_at = progress_.newest().served;
-  activity.work = work_.facts();
+  activity.waits = progress().waits().open > 0;
   activity.silent_for = in_duration(silence_.for_users().seconds);
   // A picture's bytes may explain hours, but a hang is confirmed in time only with canaries.
   const SilenceTest::Pause& pause = silence_.in_work();
   Duration explains_at_most = found_.setting.hang_after / 2;
-  if (progress_.counters().heartbeat)
+  if (progress().counters().newest().heartbeat)
     explains_at_most = std::min(explains_at_most, kHangsAfterNoProgress);
   activity.stands_for =
       std::max(in_duration(pause.unexplained()), in_duration(pause.seconds) - explains_at_most);
@@ -385,18 +387,20 @@ UsersSay JudgedNode::say(Time now) const {
         outcome,
         why,
         stands ? found_.silence.requests : 0,
-        progress_.running(),
+        progress().running(),
         std::chrono::floor<std::chrono::milliseconds>(waited),
         measurement_behind(found_, outcome),
-        found_.setting.rescues ? std::optional(progress_.waits().prepares) : std::nullopt,
+        found_.setting.rescues ? std::optional(progress().waits().prepares) : std::nullopt,
         /*counts_running=*/false,
         activity()};
   };
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;
   };
-  if (breaker_.cause() == DivertCause::Failures && found_.diverted &&
-      found_.canary_says() >= CanaryRecord::Says::Error) {
+  // Five different requests in a row count also if they have one address, as behind a front end.
+  const bool users_fail = (breaker_.cause() == DivertCause::Failures && found_.diverted) ||
+                          record_->failing_model(now).has_value();
+  if (users_fail && found_.canary_says() >= CanaryRecord::Says::Error) {
     return as(Outcome::BadStatus, "requests fail here, and so does its canary");
   }
   if (errors.shows(TestFinding::Proof) && errors.failures >= kVerdictFailures &&
@@ -416,7 +420,7 @@ UsersSay JudgedNode::say(Time now) const {
     return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
   if (stands || !is_recent(result_at_))
     return as(Outcome::Nothing, "no request for inference has ended there lately");
-  const double failed = newest_failed_share(table_);
+  const double failed = newest_failed_share(table());
   if (failed >= 0.9)
     return as(Outcome::BadStatus, "nearly all requests fail here, and at its peers too");
   if (failed >= 0.5)

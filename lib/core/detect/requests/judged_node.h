@@ -1,21 +1,22 @@
-// JudgedNode: one node behind one load balancer. It enters each input in the node's table, runs the
-// three tests, moves the circuit breaker, and says what the group is told. Pure; it has no clock.
+// JudgedNode: one node behind one load balancer. It enters each input in the node's record, runs
+// the three tests, moves the circuit breaker, and says what the group is told. Pure; it has no
+// clock.
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "core/detect/footprint/response_watch.h"
+#include "core/detect/record/work_record.h"
 #include "core/detect/requests/pending.h"
 #include "core/detect/requests/probe_check.h"
 #include "core/detect/requests/signs.h"
 #include "core/detect/requests/suspicions.h"
 #include "core/detect/requests/users_say.h"
-#include "core/detect/requests/work_record.h"
-#include "core/model/losses.h"
 
 namespace fettle::core {
 
@@ -31,9 +32,12 @@ class JudgedNode {
   /// A sign of a queue holds for so long. Meanwhile the engine's gauges are read each kCallGap.
   static constexpr Duration kQueueLastsFor = std::chrono::seconds(3);
 
-  explicit JudgedNode(std::string name) : name_(std::move(name)) {}
+  JudgedNode(std::string name, std::shared_ptr<WorkRecord> record)
+      : name_(std::move(name)), record_(std::move(record)) {}
 
   void watch(const DirectorWatch& watch, const std::map<std::string, Outcome>& bad, Time at);
+  /// Its server has left the load balancer.
+  void leave() const { record_->forget_balancer(); }
   void compare_with(Peers<JudgedNode> peers) { peers_ = std::move(peers); }
   /// `seen`: null if the load balancer lacks the server. `list`: its part of `look.requests`.
   void polled(const DirectorLook& look, const ServerLook* seen,
@@ -59,7 +63,7 @@ class JudgedNode {
   void suspect(Suspicions& all, const std::string& server, Time now) const;
   CircuitBreaker& breaker() { return breaker_; }
   CanaryRecord& canaries() { return canaries_; }
-  WorkRecord& work() { return work_; }
+  [[nodiscard]] BalancerRecord& requests() const { return record_->balancer; }
   bool diverting = false;  // this host asks for a diversion
 
  private:
@@ -70,6 +74,8 @@ class JudgedNode {
     for (const JudgedNode* peer : peers_) parts.push_back(&(peer->*part));
     return parts;
   }
+  [[nodiscard]] Progress& progress() const { return requests().progress; }
+  [[nodiscard]] RequestTable& table() const { return requests().table; }
   void begin_life(Time at);
   void find(const BalancerSetting& setting, Time now);
   [[nodiscard]] bool all_time_out(Time now) const;
@@ -80,23 +86,22 @@ class JudgedNode {
   void time_canary(const Sample& canary, const BalancerSetting& setting);
 
   std::string name_;
+  std::shared_ptr<WorkRecord> record_;
   std::uint64_t version_ = 0;   // DirectorWatch::versions
   std::uint32_t restarts_ = 0;  // DirectorWatch::restarts
   Peers<JudgedNode> peers_;
 
-  RequestTable table_;
-  Progress progress_;
   CanaryRecord canaries_;
   std::optional<Work> canary_work_;  // of the newest canary that passed
   SilenceTest silence_;
   SlownessTest slowness_;
   ResponseWatch responses_;
-  WorkRecord work_;
   NodeFindings found_;
   CircuitBreaker breaker_;
   std::optional<Measurement> measurement_;  // when the breaker got its cause or conviction
   ProbeCheck probes_;
   PendingRequests pending_;
+  SharedWork shared_;  // the newest report
 
   bool backup_ = false;
   bool may_run_ = false;               // requests that the load balancer does not count

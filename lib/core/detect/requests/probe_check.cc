@@ -27,12 +27,13 @@ bool ProbeCheck::probed(const std::string& probe, Outcome counted, Time at) {
   return news;
 }
 
-Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silence,
+Evidence ProbeCheck::evidence(const WorkRecord& node, const SilenceTest& silence,
                               const Peers<SilenceTest>& peers, Time peer_served_at, Time now) {
   std::erase_if(failing_, [now](const auto& probe) {
     return !probe.first.empty() && now - probe.second > kProbeGoneAfter;
   });
   if (!fail()) return Evidence::None;
+  const Progress& progress = node.balancer.progress;
   // Load explains a pause that most peers have too, but not that nobody is served at all.
   const std::optional<double> theirs = most_peers_reach(peers, [now](const SilenceTest& peer) {
     return std::max(peer.for_users().seconds, peer.for_users().longest.at(now));
@@ -53,9 +54,11 @@ Evidence ProbeCheck::evidence(const Progress& progress, const SilenceTest& silen
   const bool has_work = (pause.seconds > 0 && !all_moved) || progress.running() > 0;
   // Its probes need time to pass again once a queue is gone, also if all its clients have left.
   const Duration quiet = has_work ? ago : std::min(ago, now - busy_at_);
-  const bool in_time =
-      ago < kHangsAfterNoProgress && (has_work || quiet < kSpeaksFor) && pause.seconds < patience;
-  const bool usual_pause = in_time && (pause.seconds > 0 || seconds_in(quiet) < patience);
+  const bool is_stuck = node.is_stuck();
+  const bool in_time = ago < (is_stuck ? kSpeaksFor : kHangsAfterNoProgress) &&
+                       (has_work || quiet < kSpeaksFor) && pause.seconds < patience;
+  const bool usual_pause =
+      in_time && !is_stuck && (pause.seconds > 0 || seconds_in(quiet) < patience);
   if (has_work) busy_at_ = usual_pause ? now : Time{};
   const bool broke = newest.broke >= since_;
   const bool served_new = newest.served_began >= since_;

@@ -24,7 +24,7 @@ class ProbeCheck {
   [[nodiscard]] bool fail() const { return !failing_.empty(); }
 
   /// `peer_served_at`: the newest progress of a user's response at any peer.
-  Evidence evidence(const Progress& progress, const SilenceTest& silence,
+  Evidence evidence(const WorkRecord& node, const SilenceTest& silence,
                     const Peers<SilenceTest>& peers, Time peer_served_at, Time now);
 
  private:

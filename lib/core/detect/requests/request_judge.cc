@@ -19,13 +19,22 @@ void RequestJudge::watch(const DirectorWatch& watch, Time at) {
   setting_.given_up_after = watch.given_up_after;
   diverts_ = watch.diverts;
   hang_after_ = watch.hang_after;
-  std::erase_if(nodes_, [&](const auto& entry) {
+  service_ = records_->services.join(watch.service);
+  service_->watch(watch, at);
+  const auto removed = std::erase_if(nodes_, [&](const auto& entry) {
     const auto stays = watch.servers.find(entry.second.name());
-    return stays == watch.servers.end() || stays->second != entry.first;
+    if (stays != watch.servers.end() && stays->second == entry.first) return false;
+    entry.second.leave();
+    return true;
   });
   const std::map<std::string, Outcome> bad = suspects_of(watch);
-  for (const auto& [name, server] : watch.servers)
-    nodes_.try_emplace(server, name).first->second.watch(watch, bad, at);
+  for (const auto& [name, server] : watch.servers) {
+    auto node = nodes_.find(server);
+    if (node == nodes_.end())
+      node = nodes_.try_emplace(server, name, service_->nodes.join(name)).first;
+    node->second.watch(watch, bad, at);
+  }
+  if (removed > 0) service_->nodes.forget_unused();
   choose_peers();
 }
 
@@ -118,7 +127,7 @@ std::optional<Loss> RequestJudge::ended(const std::string& server, const EndedRe
   setting_.inference = setting_.inference || request.speaks;
   if (!nodes_.contains(server)) return {};
   JudgedNode& node = nodes_.at(server);
-  node.work().ended(request, at);
+  node.requests().served.ended(request, at);
   if (logged && setting_.inference && !request.speaks) return {};
   if (!node.breaker().is_open()) {
     constexpr double kWeight = 0.1;
@@ -132,10 +141,6 @@ std::optional<Loss> RequestJudge::ended(const std::string& server, const EndedRe
       poll_now_ = true;
   }
   return node.ended(request, setting_, calls_, at);
-}
-
-void RequestJudge::lost(const RescuedRequest& request, Time at) {
-  if (nodes_.contains(request.server)) nodes_.at(request.server).work().lost(request, at);
 }
 
 void RequestJudge::probed(const std::string& server, const Sample& sample, Outcome counted) {

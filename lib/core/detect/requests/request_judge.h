@@ -5,10 +5,11 @@
 //   the engine's       ->  progress.h      -> silence.h   -> signs.h -> circuit_breaker.h
 //   counters, canaries     their timings   -> slowness.h
 //
-// JudgedNode runs that for one node. An open breaker asks for a diversion, and a failed one changes
-// the verdict. The group applies the limits (repair/diversions.h). It also gets two answers from
-// the same progress: is a node whose probes fail busy or dead (probe_check.h), and would a restart
-// cut a request (pending.h)?
+// The tables on the left are parts of the node's WorkRecord (record/). JudgedNode runs that for one
+// node. An open breaker asks for a diversion, and a failed one changes the verdict. The group
+// applies the limits (repair/diversions.h). It also gets two answers from the same progress: is a
+// node whose probes fail busy or dead (probe_check.h), and would a restart cut a request
+// (pending.h)?
 //
 // This class hands each input to its node, chooses the peers, and has the rules that concern the
 // whole service: overload, the rate of reloads, and trust in a canary's first impression.
@@ -16,10 +17,12 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <ranges>
 #include <string>
 #include <utility>
 
+#include "core/detect/record/service_record.h"
 #include "core/detect/requests/judged_node.h"
 
 namespace fettle::core {
@@ -33,8 +36,10 @@ class RequestJudge {
   /// Where a diversion needs a reload, at most so many begin in a minute.
   static constexpr std::size_t kReloadsPerMinute = 4;
 
+  /// `records`: those of this host, which its other judges share.
+  explicit RequestJudge(std::shared_ptr<WorkRecords> records = std::make_shared<WorkRecords>())
+      : records_(std::move(records)) {}
   /// Its nodes point to each other, so it cannot be copied.
-  RequestJudge() = default;
   RequestJudge(RequestJudge&&) noexcept = default;
   RequestJudge& operator=(RequestJudge&&) noexcept = default;
 
@@ -46,8 +51,6 @@ class RequestJudge {
   /// Without `logged`, it is made up from counters. Returns what the user lost, if anything.
   std::optional<Loss> ended(const std::string& server, const EndedRequest& request, bool logged,
                             Time at);
-  /// The gateway has not saved a request.
-  void lost(const RescuedRequest& request, Time at);
   /// Any probe of this host. `counted`: Judgement::counted.
   void probed(const std::string& server, const Sample& sample, Outcome counted);
   /// A canary's first response looks like nonsense, and a longer one is to confirm that.
@@ -57,6 +60,12 @@ class RequestJudge {
 
   [[nodiscard]] UsersSay say(const std::string& server, Time at) const {
     return nodes_.at(server).say(at);
+  }
+  /// From watch() on, that of its service.
+  [[nodiscard]] ServiceRecord& record() const { return *service_; }
+  /// Null: that server is no node.
+  [[nodiscard]] BalancerRecord* requests_at(const std::string& server) const {
+    return nodes_.contains(server) ? &nodes_.at(server).requests() : nullptr;
   }
   /// As of the newest poll. Empty at any load balancer but the gateway.
   [[nodiscard]] const Suspicions& suspicions() const { return suspicions_; }
@@ -73,6 +82,8 @@ class RequestJudge {
   void spare_peers(JudgedNode& node, Time at) const;
   bool may_divert(JudgedNode& node, bool suspected, bool needs_reload, Time at);
 
+  std::shared_ptr<WorkRecords> records_;
+  std::shared_ptr<ServiceRecord> service_ = std::make_shared<ServiceRecord>();
   std::map<std::string, JudgedNode> nodes_;  // by server
   BalancerSetting setting_;
   bool diverts_ = false;

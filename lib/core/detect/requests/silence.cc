@@ -51,8 +51,6 @@ void SilenceTest::count_wait(double seconds, Time until) {
 
 void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& node) {
   const Time at = sample.at + sample.latency;
-  prepares_ = reading_in<bool>(sample.readings, kPreparing).value_or(prepares_) &&
-              !is_death(sample.outcome);
   if (sample.canary && counted == Outcome::Nothing) rested_at_ = at;
   if (sample.canary && counted == Outcome::Timeout && sample.at > node.newest().work)
     count_wait(seconds_in(sample.latency), at);
@@ -68,7 +66,6 @@ void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& 
 /// may always be reading one chunk.
 bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, bool canary,
                               Time now) const {
-  if (prepares_) return false;
   const double chunk = sized ? 0 : node.prompt_time(std::nullopt);
   const auto lasts = [&](Time since, double least) {
     const double seconds = node.watched(since, now);
@@ -82,19 +79,19 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
 
   // Counters that stand. Gauges may be stale, so a token that is due and a canary are work too.
   const Progress::Waits& waits = node.waits();
-  const Time moved = node.newest().moved, read = node.newest().read;
+  const Time moved = node.counters().changed_at(), read = node.counters().responded_at();
   if (const Time due = std::min(waits.first_token, waits.next_token); due != kNever) {
     const double prompts = node.step_time(std::max(moved, due + Progress::kTogether));
-    if (node.watched(std::max(moved, due), read) >= std::max(step, prompts)) return true;
-  } else if (node.counters().requests() > 0 || canary) {
+    if (node.watched(std::max(moved, due), read) >= std::max({step, prompts, chunk})) return true;
+  } else if (node.counters().newest().requests() > 0 || canary) {
     const Time since = std::max(moved, now - in_duration(work_.seconds));
-    const double least = sized && node.counters().memory ? step + second : std::max(still, chunk);
+    const double least = sized && node.batches() ? step + second : std::max(still, chunk);
     const double seconds = node.watched(since, read);
     if (seconds >= least && seconds >= node.step_time(since + in_duration(least))) return true;
   }
 
   // Tokens that are due. Counters have a second to refute that.
-  const bool counts = node.counters().heartbeat.has_value();
+  const bool counts = node.counters().newest().heartbeat.has_value();
   if (counts && now - read < kDoubtAfter) return false;
   const double patience = std::max(step, kPatienceSeconds);
   // The canary's own long prompt may be ahead.
@@ -108,9 +105,12 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   return lasts(waits.first_token, std::max({patience, unseen, 2 * work_.longest.at(now)}));
 }
 
-SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>& peers,
+SilenceFinding SilenceTest::find(const WorkRecord& record, const Peers<SilenceTest>& peers,
                                  double responses, const BalancerSetting& setting, bool canary,
                                  Time returned_at, Time now) {
+  const Progress& node = record.balancer.progress;
+  // Another gateway's prompt may pause this one's streams.
+  const bool sized = setting.rescues && !record.elsewhere.are_used();
   const double unknown = seconds_in(kUnknownPause) / (responses + 1);
   const double least = seconds_in(setting.outlier.pause);
   const auto learned = [&](Pause SilenceTest::* kind) {
@@ -120,7 +120,7 @@ SilenceFinding SilenceTest::find(const Progress& node, const Peers<SilenceTest>&
   const double step =
       std::max({2 * learned(&SilenceTest::streams_), std::clamp(2 * unknown, 1.0, 2.0), least});
   const bool overdue = (work_.seconds > 0 && in_all_ >= seconds_in(setting.hang_after)) ||
-                       shows_stall(node, step, setting.rescues, canary, now);
+                       (!record.prepares() && shows_stall(node, step, sized, canary, now));
   stalled_ = stalled_ || (overdue && now - work_.progress >= kDoubtAfter);
   const bool at_once = stalled_ && setting.rescues;
 

@@ -13,8 +13,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "core/detect/record/work_record.h"
 #include "core/detect/requests/finding.h"
-#include "core/detect/requests/progress.h"
 
 namespace fettle::core {
 
@@ -57,13 +57,12 @@ class SilenceTest {
   }
   /// `responses`: of the node and its peers so far. `canary`: one will give the engine work.
   /// `returned_at`: when the node last came back into traffic.
-  SilenceFinding find(const Progress& node, const Peers<SilenceTest>& peers, double responses,
+  SilenceFinding find(const WorkRecord& record, const Peers<SilenceTest>& peers, double responses,
                       const BalancerSetting& setting, bool canary, Time returned_at, Time now);
   /// The pause in any sign of work.
   [[nodiscard]] const Pause& in_work() const { return work_; }
   /// The pause in what users receive. Counters and canaries do not end it.
   [[nodiscard]] const Pause& for_users() const { return users_; }
-  [[nodiscard]] bool prepares() const { return prepares_; }
 
  private:
   void count_wait(double seconds, Time until);
@@ -84,8 +83,7 @@ class SilenceTest {
   bool readable_ = false;                            // its counters were there at the newest probe
   Time counters_due_ = kNever;                       // the next reading has waited since then
   bool rank_stands_ = false;
-  Time rested_at_;         // its canary found no model loaded
-  bool prepares_ = false;  // it compiles, or loads a model
+  Time rested_at_;  // its canary found no model loaded
 };
 
 }  // namespace fettle::core

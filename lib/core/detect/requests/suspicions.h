@@ -13,7 +13,7 @@ struct Suspicions {
   std::vector<std::string> failing;    // their error responses should move to a peer
   std::vector<std::string> full;       // they have a queue
   std::vector<std::string> batching;   // their counters show that memory limits them, and no slots
-  std::vector<std::string> preparing;  // their host sees them compile or load
+  std::vector<std::string> preparing;  // they compile or load, or have another gateway's picture
   friend bool operator==(const Suspicions&, const Suspicions&) = default;
 };
 

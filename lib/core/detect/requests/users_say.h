@@ -8,7 +8,6 @@
 #include "core/model/evidence/measurement.h"
 #include "core/model/time.h"
 #include "core/model/words.h"
-#include "core/model/work_facts.h"
 
 namespace fettle::core {
 
@@ -39,10 +38,9 @@ struct UserActivity {
   Duration stands_for{0};     // the node has shown no work, beyond the time of its prompts
   /// A hash of the model that a recent request waits for, unless the node served that one last.
   std::optional<std::uint64_t> next_model;
-  Time served_at;          // a response last grew or completed
+  bool waits = false;      // a request waits for the node, and not for its client
   ModelTrouble trouble{};  // any that a canary can check
   ModelTrouble unlike{};   // responses looked unlike the earlier ones
-  WorkFacts work{};
 };
 
 /// How a node serves its users, by their requests: as the result of a probe.

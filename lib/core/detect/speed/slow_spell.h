@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "core/detect/speed/node_conditions.h"
+#include "core/detect/record/node_conditions.h"
 #include "core/model/slow_limits.h"
 
 namespace fettle::core {

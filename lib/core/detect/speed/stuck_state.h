@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "core/detect/speed/node_conditions.h"
+#include "core/detect/record/node_conditions.h"
 #include "core/model/slow_limits.h"
 
 namespace fettle::core {

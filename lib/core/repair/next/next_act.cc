@@ -375,6 +375,11 @@ NextAct of_fault(const State& state, const ServiceSpec& service, const std::stri
     return none(
         "Its new version may be the cause, so Fettle leaves it to the rollout. See `fettle "
         "rollout`.");
+  if (!down && service.restart_slow && is_slowness(node.cause)) {
+    return none(
+        "It gets traffic again once it is healthy. If it stays five times slower than usual, it "
+        "gets one planned restart.");
+  }
   if (!down)
     return none("Fettle restarts no degraded node. It gets traffic again once it is healthy.");
   if (const auto why = why_no_own_restart(state, name)) return without_restart(state, name, *why);

@@ -4,11 +4,13 @@
 
 #include "base/text.h"
 #include "core/health/director_hosts.h"
+#include "core/health/shared_work.h"
 #include "core/repair/ends/death_evidence.h"
 
 namespace fettle::core {
 
-DirectorView bounded(const State& state, const std::string& service, DirectorView view) {
+DirectorView bounded(const State& state, const std::string& host, const std::string& service,
+                     DirectorView view) {
   constexpr std::size_t kTextBytesMax = 200;
   const auto is_elsewhere = [&](const auto& entry) {
     const auto node = state.nodes.find(entry.first);
@@ -40,7 +42,11 @@ DirectorView bounded(const State& state, const std::string& service, DirectorVie
   // ServerView::serving only contradicts another host, and is not worth an entry without one.
   const bool several = state.level >= kGateDivert &&
                        director_hosts(state, *find_service(state.spec, service)).size() > 1;
+  const bool is_bounded = view.losses.lost_at.size() <= SharedWork::kCountedMax;
+  if (!several || state.level < kGateSharedWork || !is_bounded) view.losses = {};
+  const bool needs_use = several || needs_use_of_nodes(state, *find_service(state.spec, service));
   for (auto& [node, server] : view.servers) {
+    server.work = needed_work(state, state.nodes.at(node), host, needs_use, std::move(server.work));
     if (state.level < kGateProofOfHang) server.pending = Pending::Unknown;
     server.serving = server.serving && several;
     if (state.level < kGateDivert) {

@@ -8,6 +8,7 @@
 namespace fettle::core {
 
 /// Only the nodes of the service, with short texts: the spec bounds its size, and not the host.
-DirectorView bounded(const State& state, const std::string& service, DirectorView view);
+DirectorView bounded(const State& state, const std::string& host, const std::string& service,
+                     DirectorView view);
 
 }  // namespace fettle::core

@@ -6,6 +6,7 @@
 #include "core/detect/activity/node_activity.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/host_readings.h"
+#include "core/detect/record/service_record.h"
 
 namespace fettle::core::activity_test {
 
@@ -16,6 +17,8 @@ using Each = std::function<void(ProcessSample&, int second)>;
 
 constexpr std::uint64_t kMiB = 1U << 20U;
 constexpr Duration kBusy = milliseconds(900);
+
+enum class Step : std::uint8_t { Writes, Reads, ReadsUntimed };
 
 /// An engine that has served, and is sampled once a second.
 struct Engine {
@@ -33,37 +36,44 @@ struct Engine {
       now.at = now.at + seconds(1);
       now.cpu += cpu;
       if (each) each(now, second);
-      counters.read_before = std::exchange(counters.read_at, now.at);
+      read_slots();
       sample = {.outcome = Outcome::Pass,
                 .at = now.at,
                 .host = {.life = life, .start = {.sight = sight}},
                 .processes = {now}};
-      needs = rule.read(sample, counters);
+      needs = rule.read(sample);
       if (needs.canary) ++canaries;
       if (changed == 0 && is_hung() != before) changed = second;
     }
     return changed;
   }
-  /// Its counters stop in a response, on this GPU.
-  Engine& stands(GpuUse gpu = GpuUse::NoGpu) {
+  /// Its slots stop in such a step, on this GPU.
+  Engine& stands(GpuUse gpu = GpuUse::NoGpu, Step step = Step::Writes) {
     now.gpu = gpu;
-    counters = {.exist = true,
-                .are_fresh = true,
-                .read_at = now.at,
-                .still_since = now.at,
-                .has_work = true,
-                .limit = {HangLimit::Steps, seconds(40)},
-                .knows_steps = true};
+    rule.watch({.probes = {{.from = From::Turn, .fault_class = kProgress.fault_class}}});
+    if (step != Step::ReadsUntimed) record.counters.steps.canary({.latency = milliseconds(1)});
+    slots = Sample{.outcome = Outcome::Pass,
+                   .readings = {{kHeartbeat, 1.0}, {kRunning, 1.0}},
+                   .step = {.from_slots = true, .prompt_tokens = step == Step::Writes ? 0.0 : 9.0}};
+    read_slots();
     return *this;
+  }
+  void read_slots() {
+    if (!slots) return;
+    slots->at = now.at;
+    record.counters.take(*slots);
   }
   void restart() {
     ++life;
-    counters = {};
+    slots.reset();
+    record.counters.begin_anew();
     run(1);
   }
   void health(Outcome outcome) {
-    rule.probed({FaultClass::Service, From::Each},
-                {.probe = "live", .at = now.at, .readings = {{"status", 503.0}}}, outcome);
+    const Question question{FaultClass::Service, From::Each};
+    const Sample probe{.probe = "live", .at = now.at, .readings = {{"status", 503.0}}};
+    record.probed(question, probe, outcome);
+    rule.probed(question, probe, outcome);
   }
   /// For how many more seconds the report says that it works, up to 20 minutes.
   int works_for(Duration cpu, const Each& each = nullptr) {
@@ -77,10 +87,12 @@ struct Engine {
     return std::get<Type>(sample.readings.at(name));
   }
 
-  NodeActivity rule;
+  ServiceRecord service;
+  WorkRecord& record = *service.nodes.join("");
+  NodeActivity rule{record};
   ProcessSample now{
       .at = Time{} + seconds(1000), .has_details = true, .gpu = GpuUse::NoGpu, .port_open = true};
-  CounterFacts counters;
+  std::optional<Sample> slots;  // as each reading shows them
   Sample sample;
   ActivityNeeds needs;
   std::uint64_t life = 1;

@@ -121,7 +121,7 @@ TEST(IdleNode, AKnownEngineNeedNotHaveBeenSeenBusy) {
 
 TEST(IdleNode, AStartUpBehindAnOpenPortDoesNotShowThatTheyCompute) {
   Engine proxy(milliseconds(900));
-  proxy.rule = {};
+  proxy.rule = NodeActivity(proxy.record);
   proxy.run(10, milliseconds(900));
   proxy.now.canary_waits = true;
   EXPECT_EQ(proxy.run(300), 0);
@@ -194,7 +194,7 @@ TEST(StoppedNode, AnotherModelsResponsesHideNoStoppedRunner) {
     engine.now.requests_run = true;
     const Each serves = [](auto& one, int) { one.served_at = one.at; };
     engine.run(until_counters_stand, kBusy, serves);
-    engine.stands().counters.limit = {};
+    engine.stands(GpuUse::NoGpu, Step::ReadsUntimed);
     return engine.run(300, kBusy, serves);
   };
   EXPECT_EQ(hangs_after(10), 20);
@@ -259,11 +259,11 @@ TEST(BusyNode, ItsLimitDoublesThreeTimesAtTheSameWork) {
     EXPECT_EQ(engine.stands().run(400, kBusy), limit);
     engine.restart();
   }
-  engine.stands().counters.reads_prompt = true;
+  engine.stands(GpuUse::NoGpu, Step::Reads);
   EXPECT_EQ(engine.run(400, kBusy), 40) << "other work";
   engine.restart();
   engine.run(610, kBusy, [](auto& one, int) { one.served_at = one.at; });
-  engine.stands().counters.reads_prompt = true;
+  engine.stands(GpuUse::NoGpu, Step::Reads);
   EXPECT_EQ(engine.run(400, kBusy), 40) << "it has served for long";
 }
 
@@ -301,14 +301,41 @@ TEST(PreparingNode, ABurstJustBeforeTheStandstillCountsUnlessTheGpuOrATokenRefut
                [](auto& one, int) { one.anonymous_bytes = one.faulted_bytes = 81 * kMiB; });
     engine.now.faulted_bytes = 0;
     engine.run(1, kBusy, [=](auto& one, int) { one.served_at = token_follows ? one.at : Time{}; });
-    engine.stands(gpu).counters.read_at = engine.now.at - seconds(5);
-    return engine.run(700, kBusy);
+    return engine.stands(gpu).run(700, kBusy);
   };
   EXPECT_EQ(after_burst(GpuUse::NoGpu, false), 281);
   EXPECT_EQ(after_burst(GpuUse::Busy, false), 43);
   EXPECT_EQ(after_burst(GpuUse::PartlyBusy, false), 361);
   EXPECT_EQ(after_burst(GpuUse::Unattributed, false), 341);
   EXPECT_EQ(after_burst(GpuUse::NoGpu, true), 40);
+}
+
+TEST(PreparingNode, ABurstCountsAlsoAtANodeThatRestedUntilThen) {
+  Engine engine;
+  engine.run(60);
+  engine.now.anonymous_bytes = 88 * kMiB;
+  engine.run(3);
+  EXPECT_GT(engine.stands().run(700, kBusy), 264);
+}
+
+TEST(PreparingNode, ALoadOnItsGpuRefutesNoGrowthOfAWorkerThatIsOnNone) {
+  const auto until_hang = [](int worker_ends) {
+    Engine engine;
+    return engine.stands(GpuUse::Busy).run(700, kBusy, [&](auto& one, int second) {
+      one.anonymous_bytes = one.off_gpu_bytes = second < worker_ends ? 88 * kMiB : 0;
+    });
+  };
+  EXPECT_GT(until_hang(700), 264);
+  EXPECT_LT(until_hang(60), 110);
+}
+
+/// An idle vLLM's gauges show no request until its first step has ended.
+TEST(PreparingNode, GrowthCountsAlthoughTheStandstillIsSeenOnlyLater) {
+  Engine engine;
+  engine.run(1, kBusy, [](auto& one, int) { one.anonymous_bytes = one.faulted_bytes = 88 * kMiB; });
+  engine.now.faulted_bytes = 0;
+  engine.run(20, kBusy);
+  EXPECT_EQ(engine.stands().run(700, kBusy), 283);
 }
 
 TEST(FailingHealthPath, OnlyWorkOutweighsIt) {
@@ -371,6 +398,16 @@ TEST(StartActivity, AnyOneSignOfWorkKeepsItFromBeingIdle) {
     for (int length = 60; length < 170; ++length)
       ASSERT_FALSE(start_after(length, sign).idle) << name;
   }
+}
+
+TEST(StartActivity, ItKeepsTheTimeThatACompilerHasEarned) {
+  const auto compiles = [](auto& one, int at) {
+    one.cpu += kBusy;
+    one.faulted_bytes = at == 10 ? 100 * kMiB : 0;
+    one.anonymous_bytes += one.faulted_bytes;
+  };
+  EXPECT_EQ(start_after(300, compiles).spun, Duration{0});
+  EXPECT_EQ(start_after(310, compiles).spun, minutes(5));
 }
 
 TEST(StartActivity, ItSpinsFromWhenItLastLoaded) {

@@ -2,14 +2,13 @@
 #include <gtest/gtest.h>
 
 #include "core/detect/outage/outage_judge.h"
-#include "core/detect/requests/progress.h"
-#include "core/detect/requests/work_record.h"
 #include "tests/core/detect/requests/activity_rig.h"
 
 namespace fettle::core::any_server_test {
 
 using activity_test::Each, activity_test::Engine;
 using std::chrono::milliseconds;
+using std::chrono::minutes;
 using std::chrono::seconds;
 
 constexpr Duration kIdle = milliseconds(3);
@@ -25,17 +24,24 @@ struct Server : Engine {
     run(30, idle_cpu);
   }
 
+  /// As Signals does it.
+  void read_record() {
+    record.elsewhere.follow(now.at);
+    now.work = record.work();
+    now.served_at = now.work.served_at;
+  }
   void serves(const char* target = "POST /predict", Duration took = milliseconds(100)) {
-    record.ended(
-        {.ending = Ending::Whole, .speaks = true, .took = took, .origin = {.target = target}},
-        now.at);
-    now.work = record.facts();
-    now.served_at = now.at;
+    const EndedRequest request{
+        .ending = Ending::Whole, .speaks = true, .took = took, .origin = {.target = target}};
+    record.balancer.served.ended(request, now.at);
+    record.balancer.progress.ended(request, now.at);
+    read_record();
   }
   void waits(const char* target = "POST /predict") {
     const RequestLook request{.speaks = true, .target = stable_hash(target)};
-    record.listed(std::array{&request}, now.at);
-    now.work = record.facts();
+    record.balancer.served.listed(std::array{&request});
+    record.balancer.progress.listed(std::array{&request}, true, now.at);
+    read_record();
   }
   /// One request a second, with these bodies.
   Outcome fails(std::initializer_list<std::uint64_t> bodies, Duration cpu = kIdle,
@@ -43,8 +49,8 @@ struct Server : Engine {
     if (request.origin.target.empty()) request.origin.target = "POST /predict";
     for (const std::uint64_t body : bodies) {
       request.identity = body;
-      record.lost(request, now.at + milliseconds(500));
-      now.work = record.facts();
+      record.balancer.served.rescued(request, now.at + milliseconds(500));
+      read_record();
       run(1, cpu);
     }
     return sample.outcome;
@@ -53,8 +59,6 @@ struct Server : Engine {
     rule.probed({FaultClass::Service, From::Each},
                 {.probe = "jobs", .at = now.at, .readings = {{"n", jobs}}}, Outcome::Pass);
   }
-
-  WorkRecord record;
 };
 
 TEST(FailingWork, FiveDifferentRequestsEarnARestart) {
@@ -128,6 +132,53 @@ TEST(FailingWork, ACanaryDecidesOnlyOnceItHasPassed) {
   EXPECT_EQ(server.fails({6}), Outcome::Pass);
 }
 
+/// The seconds until it is no longer healthy, with a different request each 10 s; 0: never.
+int fails_for(Server& server, std::uint16_t status, const std::function<Duration(int)>& cpu) {
+  for (int second = 0; second < 600; ++second) {
+    const auto body = static_cast<std::uint64_t>(server.now.at.ns);
+    second % 10 == 0 ? void(server.fails({body}, cpu(second), {.status = status}))
+                     : void(server.run(1, cpu(second)));
+    if (server.sample.outcome != Outcome::Pass) return second;
+  }
+  return 0;
+}
+Duration idles(int /*second*/) { return kIdle; }
+
+TEST(LastingFailure, EarnsARestartAfterTwoMinutesAtANodeWithoutOtherWork) {
+  for (const int status : {503, 200, 0}) {
+    Server server;
+    EXPECT_EQ(fails_for(server, std::uint16_t(status), idles), 120) << status;
+    EXPECT_EQ(server.sample.host.remedy, Remedy::Restart);
+  }
+  Server respawns;
+  const auto loads_after_each = [](int second) { return second % 10 < 4 ? seconds(1) : kIdle; };
+  EXPECT_EQ(fails_for(respawns, 0, loads_after_each), 120);
+}
+
+TEST(LastingFailure, ALoadAFullQueueOrARefusalEarnsNone) {
+  Server busy;
+  EXPECT_EQ(fails_for(busy, 503, [](int second) { return second % 10 < 4 ? seconds(1) : kIdle; }),
+            0);
+  for (const int status : {400, 429, 501, 529}) {
+    Server server;
+    EXPECT_EQ(fails_for(server, std::uint16_t(status), idles), 0) << status;
+  }
+}
+
+TEST(LastingFailure, EarnsOneRestartADayEvenIfThatHelps) {
+  Server server;
+  const auto fails_after = [&](int length) {
+    server.restart();
+    server.serves();
+    server.run(length, kIdle);
+    EXPECT_EQ(fails_for(server, 503, idles), 120);
+    return server.sample.outcome;
+  };
+  EXPECT_EQ(fails_after(30), Outcome::BadStatus);
+  EXPECT_EQ(fails_after(23 * 3600), Outcome::Warned);
+  EXPECT_EQ(fails_after(3600), Outcome::BadStatus);
+}
+
 TEST(WaitingRequests, HangAfterTwoMinutesOrFiveTimesTheirPathsLongestResponse) {
   for (const auto& [target, limit] : {std::pair("POST /predict", 121), {"POST /slow", 301}}) {
     Server server;
@@ -167,17 +218,51 @@ TEST(WaitingRequests, AServerThatPollsIsIdleAtItsUsualCpu) {
 TEST(JobsInAQueue, HangAtIdleProcessesAlthoughTheServerAcceptsMore) {
   Server server;
   OutageJudge outages;
-  outages.keep({""});
   int told_after = 0;
   const Each accepts = [&](ProcessSample& /*one*/, int second) {
     server.has_jobs(second);
     server.serves();
-    server.sample.from = From::Host;
-    outages.probed(server.sample, server.sample.outcome);
-    if (told_after == 0 && !outages.judge(server.now.at).empty()) told_after = second;
+    if (told_after == 0 && !outages.judge(server.service, server.now.at).empty())
+      told_after = second;
   };
   EXPECT_EQ(server.run(300, kIdle, accepts), 121);
   EXPECT_EQ(told_after, 63);
+}
+
+TEST(JobsInAQueue, StallNoLongerOnceNoProbeReadsThem) {
+  Server server;
+  server.run(90, kIdle, [&](auto&, int) { server.has_jobs(3); });
+  ASSERT_TRUE(server.record.activity.queue_stalls);
+  server.rule.watch({.hangs = {.has_canary = false, .judges_work = true}});
+  server.run(1);
+  EXPECT_FALSE(server.record.activity.queue_stalls);
+}
+
+TEST(JobsInAQueue, AtABusyNodeAreAWarningOrAHangIfTheOperatorHasSetHangAfter) {
+  for (const bool is_set : {false, true}) {
+    Server server;
+    server.rule.watch({.probes = {{.name = "jobs", .options = {{"queue", std::string("n")}}}},
+                       .hangs = {minutes(4), false, true, is_set}});
+    const Each stands = [&](auto&, int) { server.has_jobs(3); };
+    server.run(239, milliseconds(900), stands);
+    EXPECT_EQ(server.sample.outcome, Outcome::Pass);
+    server.run(3, milliseconds(900), stands);
+    EXPECT_EQ(server.sample.outcome, is_set ? Outcome::NoProgress : Outcome::Warned);
+    server.has_jobs(2);
+    server.run(1, milliseconds(900));
+    EXPECT_EQ(server.sample.outcome, Outcome::Pass);
+  }
+}
+
+TEST(JobsInAQueue, MoveAtABusyNodeIfOneIsAddedAndTheyDoNotBecomeMore) {
+  for (const bool grows : {false, true}) {
+    Server server;
+    server.run(700, milliseconds(900), [&](auto&, int second) {
+      if (second % 60 == 0) server.serves();
+      server.has_jobs(grows ? 3 + (second / 60) : 3);
+    });
+    EXPECT_EQ(server.sample.outcome, grows ? Outcome::Warned : Outcome::Pass);
+  }
 }
 
 TEST(JobsInAQueue, MoveIfTheyBecomeFewerUnlessTheirClientsHaveLeft) {
@@ -193,7 +278,8 @@ TEST(JobsInAQueue, MoveIfTheyBecomeFewerUnlessTheirClientsHaveLeft) {
 
 TEST(Uploads, AreNoPromptUnlessTheNodeIsALanguageModel) {
   const auto unread = [](std::uint64_t target, bool has_canary) {
-    Progress progress;
+    const CounterRecord none;
+    Progress progress(none);
     const Time now = Time{} + seconds(100);
     if (has_canary) progress.probed({.outcome = Outcome::Pass, .at = now, .canary = true});
     const RequestLook request{.id = 1, .speaks = true, .request_bytes = 500'000, .target = target};

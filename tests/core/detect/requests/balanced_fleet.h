@@ -7,7 +7,7 @@
 #include <functional>
 #include <list>
 
-#include "core/detect/user_requests.h"
+#include "tests/core/detect/requests/probed.h"
 
 namespace fettle::core::balanced {
 
@@ -117,7 +117,7 @@ class Fleet {
     for (const Running& one : std::exchange(cut_, {})) end(one, false);
   }
   void probe_port(std::size_t node, Outcome outcome) {
-    requests.probed({.node = name(node), .probe = "port", .outcome = outcome, .at = now}, outcome);
+    probed(requests, {.node = name(node), .probe = "port", .outcome = outcome, .at = now}, outcome);
   }
   void count_restart(std::size_t node) {
     ++watch_.restarts[name(node)];
@@ -230,7 +230,7 @@ class Fleet {
                         .from = From::Turn,
                         .canary = true,
                         .pace = setup_.pace};
-    if (requests.probed(sample, outcome)) poll_at_ = now;
+    if (probed(requests, sample, outcome)) poll_at_ = now;
   }
   void read_counters(const ProbeCalls& wanted) {
     for (std::size_t i = 0; i < kNodes; ++i) {
@@ -241,14 +241,14 @@ class Fleet {
       node.counters_read = now;
       node.counters_due = now + setup_.counters_every;
       const auto running = std::ranges::count(running_, i, [](auto& one) { return one.ask.node; });
-      requests.probed(
-          {.node = name(i),
-           .probe = "progress",
-           .outcome = Outcome::Pass,
-           .at = now,
-           .readings = {{kHeartbeat, node.steps}, {kRunning, double(running)}, {kMemory, 0.5}},
-           .from = From::Turn},
-          Outcome::Pass);
+      probed(requests,
+             {.node = name(i),
+              .probe = "progress",
+              .outcome = Outcome::Pass,
+              .at = now,
+              .readings = {{kHeartbeat, node.steps}, {kRunning, double(running)}, {kMemory, 0.5}},
+              .from = From::Turn},
+             Outcome::Pass);
     }
   }
   void ask_canaries(const ProbeCalls& wanted) {
@@ -293,6 +293,7 @@ class Fleet {
       Node& node = nodes.at(i);
       node.view = view.servers.at(name(i));
       node.view.serving = false;
+      node.view.work = {};
       ever_convicted = ever_convicted || node.view.convicted != Conviction::None;
       const bool room = std::ranges::none_of(nodes, &Node::diverted);
       const bool diverts = node.view.suspected != DivertCause::None && (node.diverted || room);

@@ -31,7 +31,7 @@ class Footprint : public ::testing::Test {
       const InferencePolicy::Tests tests = policy.send(canary, evicts, node);
       policy.probed(kCanary,
                     {.probe = canary.probe, .at = node.now, .canary = true, .sent = node.now},
-                    result, node.now);
+                    result, counters, node.now);
       ++sent;
       comparisons += tests.compares ? 1 : 0;
       depth_checks += tests.checks_depth ? 1 : 0;
@@ -43,6 +43,7 @@ class Footprint : public ::testing::Test {
   }
 
   InferencePolicy policy;
+  CounterRecord counters;
   InferencePolicy::Canary canary{"canary", "model"};
   NodeSituation node{.now = Time{} + 1h, .hints = {.may_skip = true}};
   Judgement result{.counted = Outcome::Pass, .seen = Outcome::Pass};
@@ -67,7 +68,7 @@ TEST_F(Footprint, EachSuspicionSendsOneCanary) {
   EXPECT_TRUE(policy.take_hurry(node.users));
   EXPECT_FALSE(policy.take_hurry(node.users));
   EXPECT_EQ(canaries_with_users(5min), 1);
-  policy.probed(kProgress, {}, {.counted = Outcome::NoProgress}, node.now);
+  policy.probed(kProgress, {}, {.counted = Outcome::NoProgress}, counters, node.now);
   EXPECT_EQ(canaries_with_users(5min), 1);
   EXPECT_EQ(comparisons, 0);
 }
@@ -81,9 +82,9 @@ TEST_F(Footprint, TroubleSendsACanaryOnlyToItsModel) {
 
 TEST_F(Footprint, OneLateHealthCheckIsNoSuspicion) {
   const Question health{.from = From::Each};
-  policy.probed(health, {}, {.confirm = true, .counted = Outcome::Timeout}, node.now);
+  policy.probed(health, {}, {.confirm = true, .counted = Outcome::Timeout}, counters, node.now);
   EXPECT_EQ(canaries_with_users(5min), 0);
-  policy.probed(health, {}, {.counted = Outcome::Timeout}, node.now);
+  policy.probed(health, {}, {.counted = Outcome::Timeout}, counters, node.now);
   EXPECT_EQ(canaries_with_users(5min), 1);
 }
 
@@ -132,11 +133,11 @@ TEST_F(Footprint, CountersShowUsersWhoPassByTheGateway) {
   const auto read = [&] {
     for (const Duration ago : {20s, 10s}) {
       steps += ago == 20s && comparisons > 0 ? 8 : users_steps;  // the first follows a canary
-      policy.probed(kProgress,
-                    {.outcome = Outcome::Pass,
-                     .at = node.now - ago,
-                     .readings = {{kHeartbeat, steps}, {kRunning, 0.0}, {kWaiting, 0.0}}},
-                    result, node.now);
+      const Sample sample{.outcome = Outcome::Pass,
+                          .at = node.now - ago,
+                          .readings = {{kHeartbeat, steps}, {kRunning, 0.0}, {kWaiting, 0.0}}};
+      counters.take(sample);
+      policy.probed(kProgress, sample, result, counters, node.now);
     }
   };
   canaries_in(8min, read);
@@ -279,14 +280,18 @@ TEST(UsualText, Base64NowAndThenCallsForNothing) {
 
 TEST(BypassWatch, OnlyWorkThatNobodyHasAskedForShowsIt) {
   BypassWatch watch;
+  CounterRecord before;
   Time now = Time{} + 1h;
   double tokens = 0;
   const auto shows = [&](int readings, double more, Time known_until) {
     bool shown = false;
     for (; readings > 0; --readings) {
       now = now + 5s;
-      shown =
-          watch.read({.heartbeat = tokens += more, .running = 0}, known_until, true, now) || shown;
+      const Sample sample{.outcome = Outcome::Pass,
+                          .at = now,
+                          .readings = {{kHeartbeat, tokens += more}, {kRunning, 0.0}}};
+      shown |= watch.read(EngineCounters::in(sample.readings), before, known_until, true, now);
+      before.take(sample);
     }
     return shown;
   };

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "core/detect/signals.h"
-#include "core/detect/user_requests.h"
+#include "tests/core/detect/requests/probed.h"
 
 namespace fettle::core::behind_gateway {
 
@@ -205,17 +205,17 @@ class Fleet {
       if (now < node.read_due || node.blocks) continue;
       node.read_at = now;
       node.read_due = now + seconds(5);
-      requests.probed(
-          {.node = name(i),
-           .probe = "progress",
-           .outcome = Outcome::Pass,
-           .at = now,
-           .readings = {{kHeartbeat, node.steps},
-                        {kRunning, double(in_engine(i, false) -
-                                          std::max<std::size_t>(in_engine(i, true), 1) + 1)},
-                        {kMemory, std::floor(node.read_bytes / 8000) / 1000}},
-           .from = From::Turn},
-          Outcome::Pass);
+      probed(requests,
+             {.node = name(i),
+              .probe = "progress",
+              .outcome = Outcome::Pass,
+              .at = now,
+              .readings = {{kHeartbeat, node.steps},
+                           {kRunning, double(in_engine(i, false) -
+                                             std::max<std::size_t>(in_engine(i, true), 1) + 1)},
+                           {kMemory, std::floor(node.read_bytes / 8000) / 1000}},
+              .from = From::Turn},
+             Outcome::Pass);
     }
   }
   void ask_canaries(const ProbeCalls& wanted) {
@@ -250,7 +250,7 @@ class Fleet {
         .readings = {{"ttft", kStep + in_duration(80 / node.bytes_per_second)}, {"tpot", kStep}},
         .from = From::Turn,
         .canary = true};
-    if (requests.probed(sample, sample.outcome)) poll_at_ = now;
+    if (probed(requests, sample, sample.outcome)) poll_at_ = now;
   }
   void poll() {
     DirectorLook look{.process = "7", .sticky = true, .asked = ids_, .rescues = true};

@@ -191,13 +191,14 @@ TEST(BehindGateway, OneErrorAtAWellNodeNamesNone) {
 TEST(BehindGateway, ANodeIsFullWhileItsEngineHasAQueue) {
   Fleet fleet({.counters = false});
   const auto reads = [&](double waiting) {
-    fleet.requests.probed({.node = "b",
-                           .probe = "progress",
-                           .outcome = Outcome::Pass,
-                           .at = fleet.now,
-                           .readings = {{kWaiting, waiting}},
-                           .from = From::Turn},
-                          Outcome::Pass);
+    probed(fleet.requests,
+           {.node = "b",
+            .probe = "progress",
+            .outcome = Outcome::Pass,
+            .at = fleet.now,
+            .readings = {{kWaiting, waiting}},
+            .from = From::Turn},
+           Outcome::Pass);
     fleet.run(seconds(1));
     return fleet.requests.suspicions().full;
   };

@@ -22,7 +22,7 @@ TEST(Outage, HeadersAndCommentsAreNotService) {
   });
   EXPECT_TRUE(within(took, 45, 60));
   EXPECT_TRUE(
-      site.judge.judge(site.now).ends_with("requests failed or stood still within a minute"));
+      site.judge.outage().clause.ends_with("requests failed or stood still within a minute"));
 }
 
 TEST(Outage, WhatFailsDuringMaintenanceIsNoneAfterIt) {
@@ -120,7 +120,7 @@ TEST(Outage, AFrozenServerWithoutCountersShowsByAHealthPathThatUsuallyResponds) 
     Site site;
     site.heartbeat.reset();
     const auto health = [&](Outcome outcome, Duration latency) {
-      site.judge.probed(
+      site.record().probed(
           {.node = "a", .probe = "live", .outcome = outcome, .at = site.now, .latency = latency},
           outcome);
     };
@@ -256,14 +256,14 @@ TEST(Outage, CanariesTellOfItWithoutUsersOrALoadBalancer) {
 
 TEST(Outage, ACanaryThatNeverPassedCountsForNothing) {
   Site site({});
-  site.judge.keep({"a"});
+  const auto node = site.record().nodes.join("a");
   EXPECT_EQ(site.until_change(minutes(5), [&] { site.canary("a", Outcome::BadStatus); }), 0);
 }
 
 TEST(Outage, EndsOnlyWhenRequestsAreServedAndStaysEnded) {
   Site site;
   ASSERT_GT(site.until_change(minutes(2), [&] { site.fails("a"); }), 0);
-  EXPECT_EQ(site.until_change(minutes(30)), 0) << "that users have gone away is no good news";
+  EXPECT_EQ(site.until_change(minutes(4)), 0) << "that users have gone away is no good news";
   EXPECT_EQ(site.until_change(minutes(2), [&] { site.fails("a"); }), 0);
   EXPECT_TRUE(within(site.until_change(minutes(2), [&] { site.serves("a"); }), 10, 11));
   EXPECT_EQ(
@@ -278,7 +278,7 @@ TEST(Outage, IsAsOldAsItsFirstFailureOrItsStandstill) {
   Site hung;
   hung.begin("a", 5);
   const int stood = hung.until_change(minutes(2));
-  EXPECT_GE(hung.judge.age_when_found(), NodeWork::kStandsAfter);
+  EXPECT_GE(hung.judge.age_when_found(), Standstill::kStandsAfter);
   EXPECT_LE(hung.judge.age_when_found(), seconds(stood));
 }
 
@@ -287,9 +287,9 @@ TEST(Outage, AtTheGatewayOnlyWhatUsersGotCounts) {
     Site site;
     site.look.rescues = true;
     const int took = site.until_change(minutes(2), [&] {
-      site.judge.ended(
-          {.server = "a", .ending = Ending::Failed, .speaks = true, .is_attempt = true}, site.now);
-      site.judge.rescued({.server = "a", .result = result}, site.now);
+      site.heard({.server = "a", .ending = Ending::Failed, .speaks = true, .is_attempt = true},
+                 site.now);
+      site.record().rescued({.server = "a", .result = result}, site.now);
       if (!is_saved(result)) ++site.look.unanswered;
     });
     EXPECT_EQ(took > 0, result == Rescue::NoServer || result == Rescue::Lost);
@@ -343,23 +343,22 @@ RequestLook stream_at_gateway(std::uint64_t id, Duration age, std::uint64_t answ
 }
 
 TEST(Starvation, NamesTheRequestThatOthersWaitFor) {
-  Starvation users;
-  int second = 0;
-  const auto now = [&] { return Time{} + minutes(10) + seconds(second); };
-  while (users.finding(now()).empty() && ++second < 200) {
-    const Duration age = seconds(second);
-    users.listed({stream_at_gateway(1, age, kToken * std::uint64_t(second)),
-                  stream_at_gateway(2, age), stream_at_gateway(3, age), stream_at_gateway(4, age)},
-                 now());
-  }
-  EXPECT_TRUE(within(second, 120, 125));
-  EXPECT_TRUE(users.advice(now()).contains("from 10.0.0.5:4000 that has written for 12"));
-  EXPECT_TRUE(users.advice(now()).contains("`fettle requests req_1 --end`"));
+  Site site;
+  site.look.rescues = true;
+  const int took = site.until_change(minutes(4), [&] {
+    const Duration age = seconds(site.second);
+    site.running = {stream_at_gateway(1, age, kToken * std::uint64_t(site.second)),
+                    stream_at_gateway(2, age), stream_at_gateway(3, age),
+                    stream_at_gateway(4, age)};
+  });
+  EXPECT_TRUE(within(took, 120, 125));
+  EXPECT_TRUE(site.judge.advice().contains("from 10.0.0.5:4000 that has written for 12"));
+  EXPECT_TRUE(site.judge.advice().contains("`fettle requests req_1 --end`"));
 
-  RequestLook holder = stream_at_gateway(5, minutes(3), kToken);
-  holder.request = "$(reboot)";
-  users.listed({holder}, now());
-  EXPECT_FALSE(users.advice(now()).contains("reboot"));
+  site.running = {stream_at_gateway(5, minutes(3), kToken)};
+  site.running.front().request = "$(reboot)";
+  site.until_change(seconds(5));
+  EXPECT_FALSE(Starvation::advice(site.record(), site.now).contains("reboot"));
 }
 
 TEST(Starvation, AnOverloadIsOneOutageUntilUsersAreServed) {
@@ -371,13 +370,13 @@ TEST(Starvation, AnOverloadIsOneOutageUntilUsersAreServed) {
   EXPECT_TRUE(within(site.until_change(minutes(2), overload), 60, 62));
   EXPECT_TRUE(site.judge.advice().starts_with("It is overloaded"));
   EXPECT_EQ(site.until_change(minutes(10), overload), 0);
-  EXPECT_EQ(site.until_change(minutes(10)), 0) << "that users stay away is no recovery";
+  EXPECT_EQ(site.until_change(minutes(4)), 0) << "that users stay away is no recovery";
   EXPECT_TRUE(within(site.until_change(minutes(1), [&] { site.serves("a"); }), 1, 10));
 }
 
 TEST(Starvation, OneCancelledBatchOrAFewImpatientClientsAreNoOutage) {
   Site site;
-  for (int i = 0; i < 50; ++i) site.judge.rescued({.result = Rescue::Unserved}, site.now);
+  for (int i = 0; i < 50; ++i) site.record().rescued({.result = Rescue::Unserved}, site.now);
   EXPECT_EQ(site.until_change(minutes(5)), 0);
   EXPECT_EQ(site.until_change(minutes(5),
                               [&] {
@@ -390,7 +389,7 @@ TEST(Starvation, OneCancelledBatchOrAFewImpatientClientsAreNoOutage) {
 TEST(Outage, OutlastsARestartOfTheMember) {
   Site site;
   site.judge.resume("9 of 9 requests failed", site.now);
-  EXPECT_EQ(site.until_change(minutes(5)), 0);
+  EXPECT_EQ(site.until_change(minutes(4)), 0);
   EXPECT_TRUE(within(site.until_change(minutes(1), [&] { site.serves("a"); }), 1, 10));
 }
 

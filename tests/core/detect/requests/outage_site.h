@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "core/detect/outage/outage_judge.h"
+#include "tests/core/detect/requests/probed.h"
 
 namespace fettle::core::outage_judge_test {
 
@@ -18,30 +19,43 @@ inline constexpr std::uint64_t kHeader = 150, kToken = 200, kComment = 20;
 class Site {
  public:
   explicit Site(const std::set<std::string>& nodes = {"a"}) {
-    judge.keep(nodes);
     for (const std::string& node : nodes) {
       watch.servers[node] = node;
       look.servers[node] = {};
-      canary(node, Outcome::Pass);
     }
+    requests.watch(watch, now);
+    poll();
+    for (const std::string& node : nodes) canary(node, Outcome::Pass);
   }
 
+  [[nodiscard]] ServiceRecord& record() const { return requests.record(); }
+  [[nodiscard]] WorkRecord& node(const std::string& name) const {
+    return *record().nodes.find(name);
+  }
+
+  void heard(const EndedRequest& request, Time at) const {
+    if (WorkRecord* there = record().nodes.find(request.server)) {
+      there->balancer.progress.ended(request, at);
+      there->balancer.served.ended(request, at);
+    }
+    record().ended(request, at);
+  }
   void ends(const std::string& node, Ending ending, std::uint16_t status,
             Duration took = seconds(1), std::uint64_t bytes = kHeader, bool post = true) {
     if (status >= 500 || ending == Ending::Cut) ++look.unanswered;
-    judge.ended({.server = node,
-                 .ending = ending,
-                 .speaks = post,
-                 .took = took,
-                 .bytes = bytes,
-                 .status = status},
-                now);
+    heard({.server = node,
+           .ending = ending,
+           .speaks = post,
+           .took = took,
+           .bytes = bytes,
+           .status = status},
+          now);
   }
   void serves(const std::string& node) { ends(node, Ending::Whole, 200); }
   void fails(const std::string& node) { ends(node, Ending::Failed, 500); }
   void canary(const std::string& node, Outcome outcome) {
-    judge.probed({.node = node, .outcome = outcome, .at = now, .from = From::Turn, .canary = true},
-                 outcome);
+    record().probed(
+        {.node = node, .outcome = outcome, .at = now, .from = From::Turn, .canary = true}, outcome);
   }
   /// Streams that have their header.
   void begin(const std::string& node, int count) {
@@ -63,20 +77,19 @@ class Site {
 
   /// The seconds until the judge's answer changes; 0: it does not within `limit`.
   int until_change(Duration limit, const std::function<void()>& each_second = [] {}) {
-    const bool before = !judge.judge(now).empty();
+    const bool before = !judge.outage().clause.empty();
     for (int passed = 1; seconds(passed) <= limit; ++passed) {
       now = now + seconds(1);
       ++second;
       each_second();
       if (every(5)) read_counters();
-      look.requests.reset();
-      if (judge.needs_requests(now)) look.requests = RequestsLook{.running = running};
-      if (balanced) judge.polled(watch, look, logged, stalled, now);
-      if (judge.judge(now).empty() == before) return passed;
+      poll();
+      if (judge.judge(record(), now).empty() == before) return passed;
     }
     return 0;
   }
 
+  UserRequests requests;
   OutageJudge judge;
   DirectorWatch watch;
   DirectorLook look{.process = "7"};
@@ -91,17 +104,31 @@ class Site {
   std::uint64_t ids = 0;
 
  private:
+  /// The tests choose `stalled`, in the place of the request judge. And their log has all requests.
+  void poll() {
+    if (!balanced) return record().forget_balancer();
+    record().watch(watch, now);
+    look.requests = RequestsLook{.running = running};
+    for (const auto& [name, server] : look.servers) {
+      std::vector<const RequestLook*> list;
+      for (const RequestLook& one : running) {
+        if (one.server == name) list.push_back(&one);
+      }
+      node(name).balancer.progress.counted(look, server, now);
+      node(name).balancer.progress.listed(list, logged, now);
+    }
+    record().polled(look, logged, stalled, now);
+  }
   void read_counters() {
     for (const auto& [node, server] : watch.servers) {
       if (!heartbeat) return;
-      judge.probed({.node = node,
-                    .outcome = Outcome::Pass,
-                    .at = now,
-                    .readings = {{kHeartbeat, *heartbeat},
-                                 {kMemory, memory},
-                                 {kRunning, double(running.size())}},
-                    .from = From::Turn},
-                   Outcome::Pass);
+      enter_counters(record(), {.node = node,
+                                .outcome = Outcome::Pass,
+                                .at = now,
+                                .readings = {{kHeartbeat, *heartbeat},
+                                             {kMemory, memory},
+                                             {kRunning, double(running.size())}},
+                                .from = From::Turn});
     }
   }
 };

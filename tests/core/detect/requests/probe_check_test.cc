@@ -28,14 +28,14 @@ class ProbesFail : public testing::Test {
     judge.ended(node, {.ending = Ending::Whole, .speaks = post, .took = took}, true, now);
   }
   void read_counters() {
-    judge.probed("a",
-                 {.node = "a",
-                  .probe = "progress",
-                  .outcome = Outcome::Pass,
-                  .at = now,
-                  .readings = {{kHeartbeat, heartbeat}, {kRunning, 1.0}, {kMemory, 0.5}},
-                  .from = From::Turn},
-                 Outcome::Pass);
+    const Sample sample{.node = "a",
+                        .probe = "progress",
+                        .outcome = Outcome::Pass,
+                        .at = now,
+                        .readings = {{kHeartbeat, heartbeat}, {kRunning, 1.0}, {kMemory, 0.5}},
+                        .from = From::Turn};
+    judge.record().nodes.find("a")->counters.take(sample);
+    judge.probed("a", sample, Outcome::Pass);
   }
   /// The nodes in `serving` complete a request at each poll.
   ServerView after(Duration length, const std::string& serving = "") {
@@ -65,6 +65,17 @@ TEST_F(ProbesFail, ThereIsEvidenceOnlyWhileTheyDo) {
   EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::Answers);
   probe(Outcome::Pass);
   EXPECT_EQ(after(seconds(1), "abc").evidence, Evidence::None);
+}
+
+TEST_F(ProbesFail, NoPauseIsUsualOnceItsHostHasFoundItsProcessesStuck) {
+  after(seconds(10), "abc");
+  after(seconds(1), "bc");
+  probe(Outcome::Timeout);
+  begin("a");
+  ASSERT_EQ(after(seconds(1), "bc").evidence, Evidence::Answers);
+  watch.stuck = {"a"};
+  judge.watch(watch, now);
+  EXPECT_EQ(after(seconds(1), "bc").evidence, Evidence::None);
 }
 
 TEST_F(ProbesFail, ANodeThatHangsAnswersForFiveSecondsAndThenWaits) {

@@ -111,7 +111,7 @@ TEST(Divert, BecomesNoStallWhileTheEnginesCountersMove) {
                           .at = fleet.now,
                           .readings = {{"heartbeat", double(step)}},
                           .from = From::Turn};
-    fleet.requests.probed(counters, Outcome::Pass);
+    probed(fleet.requests, counters, Outcome::Pass);
     fleet.run(seconds(5));
   }
   EXPECT_TRUE(fleet.nodes[0].diverted);
@@ -122,7 +122,7 @@ TEST(Divert, WaitsForACanaryThatHasOnlyRestedSoFar) {
   Fleet fleet({.canary = false, .counters = true});
   const Sample rests{
       .node = "a", .probe = "canary", .outcome = Outcome::Nothing, .at = fleet.now, .canary = true};
-  fleet.requests.probed(rests, Outcome::Nothing);
+  probed(fleet.requests, rests, Outcome::Nothing);
   fleet.fault = at_first_node(kHangs);
   fleet.run(seconds(25));
   EXPECT_EQ(fleet.diversions, 1U);
@@ -485,13 +485,14 @@ TEST(CanaryPace, RestsOnlyWhileAQueueLasts) {
     Fleet fleet({.pace = 10});
     const std::size_t before = fleet.nodes[0].canaries;
     for (int i = 0; i < 12; ++i) {
-      fleet.requests.probed({.node = Fleet::name(0),
-                             .probe = "progress",
-                             .outcome = Outcome::Pass,
-                             .at = fleet.now,
-                             .readings = {{kWaiting, i % queued_every == 0 ? 1.0 : 0.0}},
-                             .from = From::Turn},
-                            Outcome::Pass);
+      probed(fleet.requests,
+             {.node = Fleet::name(0),
+              .probe = "progress",
+              .outcome = Outcome::Pass,
+              .at = fleet.now,
+              .readings = {{kWaiting, i % queued_every == 0 ? 1.0 : 0.0}},
+              .from = From::Turn},
+             Outcome::Pass);
       fleet.run(seconds(5));
     }
     return fleet.nodes[0].canaries - before;

@@ -84,6 +84,16 @@ TEST_F(SlowNode, ThreeTimesWarnsAndFiveTimesRestarts) {
   expect_restart_after_two_minutes();
 }
 
+TEST_F(SlowNode, IsFoundAlsoIfItsFirstCanariesWaitedInAQueue) {
+  signals = Signals();
+  signals.watch({{.service = "chat", .node = "a"}});
+  queue = 15s;
+  live(4min);
+  queue = {};
+  slower = 10;
+  expect_restart_after_two_minutes();
+}
+
 TEST_F(SlowNode, ANewProcessEndsTheRequestAndOnlySpeedEndsTheWarning) {
   slower = 10;
   expect_restart_after_two_minutes();
@@ -100,7 +110,7 @@ TEST_F(SlowNode, ItsBaselineAndItsWarningOutliveTheDaemon) {
   slower = 10;
   live(1min);
   const std::string saved = encode(signals.speeds().at("chat"));
-  signals = {};
+  signals = Signals();
   now = Time{} + 1s;  // a reboot
   signals.speeds()["chat"].restore(*decode<CanarySpeed>(saved), now);
   signals.watch({{.service = "chat", .node = "a"}});

@@ -106,15 +106,15 @@ class Canaries : public testing::Test {
   bool ask(const std::string& node, Duration took, double load = 0, Duration queued = {}) {
     now = now + seconds(5);
     speed.loaded(node, load, 3);
-    speed.observe(kProgress, {.node = node, .at = now, .readings = {{"running", load}}});
+    conditions[node].take(kProgress, {.node = node, .at = now, .readings = {{"running", load}}});
     const Sample canary{.node = node,
                         .probe = "canary",
                         .outcome = Outcome::Pass,
                         .at = now,
                         .latency = took + queued,
                         .readings = {{"tpot", took / 8}}};
-    speed.observe(kCanary, canary);
-    return speed.crawls(canary);
+    speed.observe(kCanary, canary, conditions[node]);
+    return speed.crawls(canary, conditions[node]);
   }
   /// True: one of them crawled.
   bool rounds(int count, Duration at_a, Duration at_peers, double load = 0, Duration queued = {}) {
@@ -133,6 +133,7 @@ class Canaries : public testing::Test {
 
   static constexpr Duration kUsual = milliseconds(200);
   CanarySpeed speed;
+  std::map<std::string, NodeConditions> conditions;
   Time now{1};
 };
 

@@ -34,7 +34,7 @@ void says(Fleet& fleet, From from, Outcome counted, Values readings, std::size_t
                 .readings = std::move(readings),
                 .from = from};
   for (std::size_t rank = 0; rank < ranks; ++rank) sample.ranks[std::to_string(rank)] = {};
-  fleet.requests.probed(sample, counted);
+  probed(fleet.requests, sample, counted);
 }
 
 TEST(NoStall, ALongResponseAtOneSlotWithRequestsAndCanariesBehindIt) {
@@ -174,10 +174,23 @@ TEST(NoStall, AnEngineThatGoesOnWithWhatItsClientHasLeft) {
 TEST(NoStall, ACompilation) {
   Fleet fleet;
   fleet.nodes[0].hangs = true;
-  says(fleet, From::Host, Outcome::Pass, {{kPreparing, true}});
+  bool& prepares = fleet.requests.record().nodes.find("a")->activity.prepares;
+  prepares = true;
   EXPECT_TRUE(stays_clear(fleet, minutes(1)));
-  says(fleet, From::Host, Outcome::Pass, {{kPreparing, false}});
+  prepares = false;
   EXPECT_LE(fleet.until_named(minutes(1)), seconds(10));
+}
+
+TEST(NoStall, APauseThatAnotherGatewaysPromptExplains) {
+  const auto until_named = [](SharedWork::State other) {
+    Fleet fleet({.counters = false});
+    fleet.requests.record().nodes.find("a")->elsewhere.hear({{"gpu2", {.state = other}}});
+    fleet.nodes[0].hangs = true;
+    return fleet.until_named(minutes(5));
+  };
+  EXPECT_LE(until_named(SharedWork::State::Unused), seconds(3));
+  EXPECT_GT(until_named(SharedWork::State::Served), seconds(5));
+  EXPECT_LT(until_named(SharedWork::State::Served), minutes(2));
 }
 
 TEST(Stall, CountersThatStandWithRequestsThatOweNoTokens) {
@@ -268,7 +281,8 @@ TEST(Stall, OneModelThatStandsBesideAnother) {
 TEST(Stall, AFrozenNodeWhoseStreamTheGatewayHasMovedDoesNotStayBusy) {
   for (const bool overtaken : {true, false}) {
     const Time start{1'000'000'000'000};
-    Progress node;
+    WorkRecord record;
+    Progress& node = record.balancer.progress;
     SilenceTest silence;
     ProbeCheck check;
     node.ended({.ending = Ending::Whole, .speaks = true}, start);
@@ -283,14 +297,15 @@ TEST(Stall, AFrozenNodeWhoseStreamTheGatewayHasMovedDoesNotStayBusy) {
     for (Time now = start + seconds(3); now < start + seconds(40); now = now + seconds(1)) {
       silence.update(node, now);
       check.probed("live", Outcome::Timeout, now);
-      evidence = check.evidence(node, silence, {}, now, now);
+      evidence = check.evidence(record, silence, {}, now, now);
     }
     EXPECT_EQ(evidence == Evidence::Answers, !overtaken) << "it may work on what a client has left";
   }
 }
 
 TEST(Stall, WaitsOfUsersAndCanariesAddUpAndCountOnceWhereTheyOverlap) {
-  Progress node;
+  WorkRecord record;
+  Progress& node = record.balancer.progress;
   SilenceTest silence;
   Time now = Time{} + minutes(1);
   node.worked(now);
@@ -311,7 +326,7 @@ TEST(Stall, WaitsOfUsersAndCanariesAddUpAndCountOnceWhereTheyOverlap) {
     silence.probed(canary, canary.outcome, node);
     node.probed(canary);
     silence.update(node, now);
-    return silence.find(node, {}, 0, {}, true, Time{}, now).in_all;
+    return silence.find(record, {}, 0, {}, true, Time{}, now).in_all;
   };
   silence.update(node, now = now + seconds(1));
   EXPECT_NEAR(waited_after_canary(1), 60, 0.5);

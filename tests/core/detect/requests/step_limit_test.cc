@@ -21,7 +21,7 @@ class Steps : public ::testing::Test {
   void watch(const Options& options) {
     const ProbeSpec probe{
         .from = kProgress.from, .fault_class = kProgress.fault_class, .options = options};
-    signals.watch({{.service = "chat", .node = "a", .probes = {probe}}});
+    signals.watch({{.service = "chat", .node = "a", .probes = {probe, {.kind = "process"}}}});
   }
   Outcome canary(Outcome outcome, Duration first_token = milliseconds(20)) {
     const Sample sample{.node = "a",
@@ -50,7 +50,7 @@ class Steps : public ::testing::Test {
       host.cpu += seconds(1);
       sample.processes = {host};
       sample.host.life = life;
-      signals.processes(sample);
+      signals.processes("chat", sample);
       if (sample.outcome == Outcome::NoProgress) return second;
     }
     return kNot;

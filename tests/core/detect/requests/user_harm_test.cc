@@ -1,5 +1,4 @@
 // Outages of rare users, of one model and of one path, and lasting losses below a half.
-#include "core/detect/host_readings.h"
 #include "tests/core/detect/requests/outage_site.h"
 
 namespace fettle::core::outage_judge_test {
@@ -9,18 +8,18 @@ class AtTheGateway : public testing::Test, public Site {
  public:
   AtTheGateway() {
     look.rescues = true;
-    judge.take_models({{"a", {"big:latest", "small:latest"}}}, {{"a", {"small:latest"}}});
+    record().parts.take_models({{"a", {"big:latest", "small:latest"}}}, {{"a", {"small:latest"}}});
   }
 
   void answers(const std::string& model, const std::string& path = "/chat") {
-    judge.ended({.server = "a",
-                 .ending = Ending::Whole,
-                 .speaks = true,
-                 .took = seconds(1),
-                 .origin = {.target = "POST " + path, .bytes = 50},
-                 .is_attempt = true,
-                 .model = stable_hash(model)},
-                now);
+    heard({.server = "a",
+           .ending = Ending::Whole,
+           .speaks = true,
+           .took = seconds(1),
+           .origin = {.target = "POST " + path, .bytes = 50},
+           .is_attempt = true,
+           .model = stable_hash(model)},
+          now);
   }
   RescuedRequest loss(const std::string& model, const std::string& path = "/chat") {
     return {.server = "a",
@@ -44,7 +43,7 @@ class AtTheGateway : public testing::Test, public Site {
 TEST_F(AtTheGateway, ThreeRareFailuresAreAnOutageThatNoCanaryEnds) {
   const auto rare_users = [&] {
     canary("a", Outcome::Pass);
-    if (every(200)) judge.rescued(loss("big"), now);
+    if (every(200)) record().rescued(loss("big"), now);
   };
   EXPECT_EQ(until_change(minutes(20), rare_users), 600);
   EXPECT_EQ(judge.outage().error.message, "no room for 3");
@@ -53,18 +52,90 @@ TEST_F(AtTheGateway, ThreeRareFailuresAreAnOutageThatNoCanaryEnds) {
   EXPECT_EQ(until_change(minutes(1), [&] { answers("big"); }), 1);
 }
 
+TEST_F(AtTheGateway, AnOutageLapsesAfterFiveMinutesWithoutAFailure) {
+  const auto three_fail = [&] {
+    if (every(40)) record().rescued(loss("big"), now);
+  };
+  ASSERT_GT(until_change(minutes(3), three_fail), 0);
+  const Time failed_at = record().failed_at();
+  EXPECT_GT(until_change(minutes(9), [&] { canary("a", Outcome::Pass); }), 0);
+  EXPECT_EQ(now - failed_at, minutes(5));
+  EXPECT_EQ(judge.lapsed_after(now), minutes(5));
+  EXPECT_TRUE(judge.warnings().empty());
+  EXPECT_EQ(until_change(minutes(30)), 0);
+  EXPECT_FALSE(judge.lapsed_after(now));
+  EXPECT_TRUE(within(until_change(minutes(3), three_fail), 1, 40)) << "one more is evidence again";
+}
+
+TEST_F(AtTheGateway, AnOutageThatLapsesWithoutACanaryIsAWarningUntilAUserIsServed) {
+  ASSERT_GT(until_change(minutes(3), [&] { record().rescued(loss("big"), now); }), 0);
+  EXPECT_EQ(until_change(minutes(9)), 300);
+  EXPECT_TRUE(judge.warnings().at("").clause.ends_with("and no user has tried since"));
+  EXPECT_EQ(until_warnings_change([] {}), 0);
+  EXPECT_EQ(until_warnings_change([&] { answers("big"); }), 1);
+}
+
+TEST_F(AtTheGateway, AnOutageDoesNotLapseWhileAProbeFailsOrARequestWaits) {
+  ASSERT_GT(until_change(minutes(3), [&] { record().rescued(loss("big"), now); }), 0);
+  const Sample health{.node = "a", .probe = "live"};
+  record().probed(health, Outcome::BadStatus);
+  EXPECT_EQ(until_change(minutes(30)), 0);
+  record().probed(health, Outcome::Pass);
+  begin("a", 1);
+  EXPECT_EQ(until_change(minutes(30), [&] { heartbeat = second; }), 0);
+}
+
+TEST_F(AtTheGateway, ThreeClientsWhoGetNothingForAMinuteWhileLaterOnesAreServedAreAWarning) {
+  const auto leaves_after = [&](int patience) {
+    return [this, patience] {
+      answers("small");
+      if (!every(60)) return;
+      heard({.server = "a",
+             .ending = Ending::Left,
+             .speaks = true,
+             .took = seconds(patience),
+             .is_attempt = true},
+            now);
+    };
+  };
+  EXPECT_EQ(until_warnings_change(leaves_after(50)), 0);
+  EXPECT_EQ(until_warnings_change(leaves_after(90)), 180);
+  EXPECT_EQ(until_warnings_change(leaves_after(90)), 0);
+  EXPECT_EQ(until_warnings_change([&] { answers("small"); }), 300);
+}
+
+TEST_F(AtTheGateway, StreamsThatStillWaitCountIfTheirOwnNodeOvertakesThem) {
+  for (const bool is_overtaken : {false, true}) {
+    const Time began = now;
+    const auto three_wait = [&] {
+      heard({.server = "a",
+             .ending = Ending::Whole,
+             .speaks = true,
+             .took = is_overtaken ? seconds(1) : now - began},
+            now);
+      running.assign(3, {.server = "a",
+                         .speaks = true,
+                         .request_bytes = 200,
+                         .age = now - began,
+                         .due = TokensDue::FromStart});
+    };
+    const int took = until_warnings_change(three_wait);
+    EXPECT_TRUE(is_overtaken ? within(took, 61, 66) : within(took, 0, 0));
+  }
+}
+
 TEST_F(AtTheGateway, ARepeatedRequestCountsOnceUnlessItHasBeenServed) {
   answers("big");
   RescuedRequest same = loss("big");
-  EXPECT_EQ(until_warnings_change([&] { judge.rescued(same, now); }), 0);
+  EXPECT_EQ(until_warnings_change([&] { record().rescued(same, now); }), 0);
   answers("big");
   same.origin.bytes = 50;
-  EXPECT_TRUE(within(until_change(minutes(2), [&] { judge.rescued(same, now); }), 30, 32));
+  EXPECT_TRUE(within(until_change(minutes(2), [&] { record().rescued(same, now); }), 30, 32));
   EXPECT_FALSE(judge.outage().error.is_shared);
 }
 
 TEST_F(AtTheGateway, OneModelsErrorsAreOneWarningUntilItIsServed) {
-  const auto one_fails = [&] { every(5) ? judge.rescued(loss("big"), now) : answers("small"); };
+  const auto one_fails = [&] { every(5) ? record().rescued(loss("big"), now) : answers("small"); };
   EXPECT_EQ(until_warnings_change(one_fails), 65);
   EXPECT_EQ(judge.warnings().at("the model `big`").error.status, 500);
   EXPECT_EQ(until_warnings_change(one_fails), 0);
@@ -74,7 +145,7 @@ TEST_F(AtTheGateway, OneModelsErrorsAreOneWarningUntilItIsServed) {
 
 TEST_F(AtTheGateway, OnlyAListedModelOrAPathThatHasServedIsJudged) {
   const auto speech_fails = [&] {
-    every(20) ? judge.rescued(loss("made-up", "/speech"), now) : answers("small");
+    every(20) ? record().rescued(loss("made-up", "/speech"), now) : answers("small");
   };
   EXPECT_EQ(until_warnings_change(speech_fails), 0);
   answers("", "/speech");
@@ -85,13 +156,16 @@ TEST_F(AtTheGateway, OnlyAListedModelOrAPathThatHasServedIsJudged) {
 TEST(ServiceParts, PatientClientsStarveOnlyIfLaterOnesAreServedAndTheirModelIsNotLoaded) {
   const auto starves = [](const std::string& loaded, bool overtaken) {
     const Time now = Time{} + minutes(10);
-    ServiceParts parts;
+    ServiceRecord service;
+    ServiceParts& parts = service.parts;
     parts.take_models({{"a", {"big", "small"}}}, {{"a", {loaded}}});
     parts.overtaken(now - seconds(overtaken ? 5 : 100));
     const RequestLook waits{
         .server = "a", .speaks = true, .age = seconds(70), .model = stable_hash("big")};
     parts.listed({waits, waits, waits}, kHangAfter, now);
-    return !parts.judge(now).empty();
+    LesserLosses losses;
+    losses.judge(service, now);
+    return !losses.warnings().empty();
   };
   EXPECT_TRUE(starves("small", true));
   EXPECT_FALSE(starves("small", false));
@@ -101,7 +175,7 @@ TEST(ServiceParts, PatientClientsStarveOnlyIfLaterOnesAreServedAndTheirModelIsNo
 TEST_F(AtTheGateway, ATenthThatIsLostForFiveMinutesIsAWarning) {
   const auto loses_one_in = [&](int count) {
     return until_warnings_change(
-        [&] { every(count) ? judge.rescued(loss("big"), now) : answers("big"); });
+        [&] { every(count) ? record().rescued(loss("big"), now) : answers("big"); });
   };
   EXPECT_EQ(loses_one_in(12), 0);
   EXPECT_EQ(loses_one_in(10'000), 0);
@@ -114,23 +188,29 @@ TEST_F(AtTheGateway, OneClientIsEnoughAtIdleProcessesThatAreNoProxy) {
   until_change(seconds(1));
   ends("a", Ending::Whole, 200, seconds(40));
   begin("a", 1);
-  Values readings{{"activity", std::string("none")},
-                  {"idle", Duration(minutes(1))},
-                  {"gpu", std::string("none")}};
-  const auto host_reads = [&] {
-    judge.probed({.node = "a", .at = now, .readings = readings, .from = From::Host}, Outcome::Pass);
-  };
+  ProcessActivity& activity = node("a").activity;
+  activity.idle_for = minutes(1);
+  const auto host_reads = [&] { activity.read_at = now; };
   EXPECT_TRUE(within(until_change(minutes(5), host_reads), 100, 105)) << "from its usual time";
   ASSERT_GT(until_change(minutes(1), [&] { serves("a"); }), 0);
-  readings[kIdleUnknown] = std::string("it may be a proxy");
+  activity.may_be_proxy = true;
   EXPECT_EQ(until_change(minutes(5), host_reads), 0);
 
-  judge.keep({});  // it forgets the canary
-  judge.keep({"a"});
+  node("a").probes.canary_passed_at = {};
+  node("a").balancer.served = {};
   serves("a");
   begin("a", 2);
   EXPECT_TRUE(within(until_change(minutes(5), host_reads), 60, 70))
       << "three are, without a canary";
+}
+
+TEST_F(AtTheGateway, AQueueThatStallsIsAnOutageAlthoughEachJobIsAccepted) {
+  const auto accepts = [&] { serves("a"); };
+  node("a").activity.queue_stalls = true;
+  EXPECT_EQ(until_change(minutes(1), accepts), 1);
+  EXPECT_EQ(until_change(minutes(10), accepts), 0);
+  node("a").activity.queue_stalls = false;
+  EXPECT_EQ(until_change(minutes(1), accepts), 1);
 }
 
 TEST_F(AtTheGateway, OneClientIsEnoughIfNoNodeIsUp) {

@@ -226,6 +226,29 @@ TEST(WorkingNode, AFailingHealthPathRestartsItOnlyOnceItsHostSeesNoWork) {
   }
 }
 
+TEST(WorkingNode, IsNotDownWhileItsObserversSeeA503EndOneByOne) {
+  Site site({"a"}, nullptr, {"m1", "m2"});
+  site.shows_activity(Activity::Preparing, true);
+  site.finds("a", kHealth, Verdict::Down, Outcome::BadStatus,
+             {.unavailable = true, .has_served = true});
+  ASSERT_EQ(site.node("a").verdict, Verdict::Degraded);
+  site.says("m1", "a", Verdict::Healthy);
+  EXPECT_EQ(site.node("a").verdict, Verdict::Degraded);
+}
+
+TEST(AfterAnExit, ANodeIsNotHealthyByTheProbesThatItsOldProcessPassed) {
+  Site site({"a"}, nullptr, {"m1", "m2"});
+  const auto process = [&](Verdict grade, Outcome outcome) {
+    site.says("m2", "a", {.question = kProcess, .grade = grade, .outcome = outcome});
+  };
+  process(Verdict::Down, Outcome::Exited);
+  site.says("m2", "a", Verdict::Down, Outcome::Refused);
+  process(Verdict::Healthy, Outcome::Pass);
+  EXPECT_EQ(site.node("a").verdict, Verdict::Down) << "m1 has not probed the new process yet";
+  site.serves("a");
+  EXPECT_EQ(site.node("a").verdict, Verdict::Healthy);
+}
+
 TEST(WorkingNode, AHangAfterTheFirstServedRequestIsNoStart) {
   Site site({"a"}, [](ServiceSpec& service) { service.probes[0].start_period = minutes(15); });
   site.live(minutes(20));

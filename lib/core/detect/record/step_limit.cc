@@ -1,4 +1,4 @@
-#include "core/detect/step_limit.h"
+#include "core/detect/record/step_limit.h"
 
 #include <algorithm>
 #include <utility>
@@ -31,7 +31,7 @@ void StepLimit::host(bool sees_engine, Duration excused) {
   if (standstill_) standstill_->explained = excused;
 }
 
-void StepLimit::counters(const Sample& sample, std::optional<Time> still_since) {
+void StepLimit::counters(const Sample& sample, Time still_since) {
   const EngineCounters counters = EngineCounters::in(sample.readings);
   if (standstill_ && standstill_->since != still_since) {
     const Duration took = read_at_ - standstill_->since - standstill_->explained;
@@ -40,12 +40,16 @@ void StepLimit::counters(const Sample& sample, std::optional<Time> still_since) 
     }
     standstill_.reset();
   }
-  if (std::exchange(step_, sample.step).model != sample.step.model) speed_ = {};
+  const bool has_other_model = std::exchange(step_, sample.step).model != sample.step.model;
+  if (has_other_model) speed_ = {};
+  is_new_model_ = has_other_model || read_at_ == Time{};
   has_metrics_ = !step_.from_slots || counters.waiting.has_value();
   has_memory_ = counters.memory.has_value();
   read_at_ = sample.at;
-  if (!still_since) return;
-  if (!standstill_) standstill_ = Standstill{.since = *still_since};
+  if (counters.heartbeat && !step_.silent)
+    batch_bytes_ = std::uint64_t(std::min(2 * step_.prompt_tokens, 1e9));
+  if (still_since == kNever) return;
+  if (!standstill_) standstill_ = Standstill{.since = still_since};
   // The step began before the second reading. Later requests only pile up behind it.
   if (standstill_->readings == 2) return;
   ++standstill_->readings;

@@ -1,4 +1,4 @@
-#include "core/detect/speed/node_conditions.h"
+#include "core/detect/record/node_conditions.h"
 
 #include <algorithm>
 #include <ranges>

@@ -10,7 +10,7 @@
 #include <deque>
 #include <optional>
 
-#include "core/detect/requests/prompt_time.h"
+#include "core/detect/record/prompt_time.h"
 #include "core/detect/requests/users_say.h"
 #include "core/model/hang_limits.h"
 #include "core/model/sample.h"
@@ -30,8 +30,8 @@ class StepLimit {
   void canary(const Sample& sample);
   /// What the node's own host knows: NodeActivity::sees_engine() and excused().
   void host(bool sees_engine, Duration excused);
-  /// A reading of the counters. `still_since`: they have stood with work since then.
-  void counters(const Sample& sample, std::optional<Time> still_since);
+  /// A reading of the counters. `still_since`: see CounterRecord.
+  void counters(const Sample& sample, Time still_since);
 
   /// The limit of the present step. `options`: of the probe that reads the counters.
   [[nodiscard]] AppliedLimit limit(const Options& options) const;
@@ -44,6 +44,14 @@ class StepLimit {
   [[nodiscard]] bool is_fresh(Time now) const { return now - read_at_ <= kFreshFor; }
   /// The longest recent standstill that ended by itself, in a step like the present one.
   [[nodiscard]] Duration observed() const;
+  /// A prompt's limit depends on the speed of the only loaded model, and no canary has timed that.
+  [[nodiscard]] bool needs_canary() const {
+    return read_at_ != Time{} && step_.model && speed_.canaries.empty();
+  }
+  /// Of the prompts that its slots were last seen to read. PromptTime counts two bytes a token.
+  [[nodiscard]] std::uint64_t batch_bytes() const { return batch_bytes_; }
+  /// That has become so with the newest reading.
+  [[nodiscard]] bool has_just_lost_speed() const { return needs_canary() && is_new_model_; }
   [[nodiscard]] bool has_slots() const { return step_.from_slots; }
   [[nodiscard]] bool reads_prompt() const { return step_.prompt_tokens > 0; }
 
@@ -75,9 +83,11 @@ class StepLimit {
   Speed speed_;
   StepFacts step_;  // of the newest reading
   bool has_metrics_ = true, has_memory_ = false;
+  std::uint64_t batch_bytes_ = 0;
   Time read_at_;
   std::optional<Standstill> standstill_;
   bool sees_engine_ = false;
+  bool is_new_model_ = false;  // the newest reading is the first of its model
 };
 
 }  // namespace fettle::core

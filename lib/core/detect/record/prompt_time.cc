@@ -1,4 +1,4 @@
-#include "core/detect/requests/prompt_time.h"
+#include "core/detect/record/prompt_time.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "core/detect/requests/request_table.h"
+#include "core/detect/record/request_table.h"
 
 #include <algorithm>
 

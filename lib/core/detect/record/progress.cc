@@ -1,9 +1,7 @@
-#include "core/detect/requests/progress.h"
+#include "core/detect/record/progress.h"
 
 #include <algorithm>
 #include <utility>
-
-#include "core/detect/outage/outage_judge.h"
 
 namespace fettle::core {
 
@@ -20,7 +18,12 @@ void Progress::counted(const DirectorLook& look, const ServerLook& server, Time 
   const ServerCounts& counts = server.counts;
   const ServerCounts before = std::exchange(counts_, counts).value_or(counts);
   if (server.check_fails || broken(counts) > broken(before)) newest_.broke = at;
-  unlisted_responses_ += std::int64_t(std::max(counts.answers, before.answers) - before.answers);
+  const auto more = [&](std::uint64_t ServerCounts::* count) {
+    return std::int64_t(std::max(counts.*count, before.*count) - before.*count);
+  };
+  growth_ = {more(&ServerCounts::answers), more(&ServerCounts::broken_off),
+             more(&ServerCounts::given_up)};
+  unlisted_responses_ += growth_.begun;
   counts_running_ = look.counts_running;
   if (counts_running_) running_ = server.running;
   const Time last = std::exchange(counted_, at);
@@ -53,17 +56,13 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
     const bool writes = request.has_tokens && !one->client_paced && !holds;
     if (writes) written += double(std::max(one->answered, request.bytes) - request.bytes);
     if (writes) ++streams;
+    if (request.bytes > 0 && one->answered > request.bytes) newest_.trickled = at;
     const bool grew = exact ? follow_tokens(request, *one, at) : follow(request, one->answered, at);
     tokens = (grew && writes) || tokens;
     if (grew) served(std::exchange(request.has_tokens, true), request.began, request.model, at);
+    if (grew) newest_.grew = at;
     request.excused = request.excused && !grew;
-    waits_.prepares |= one->prepares && !request.has_tokens;
-    const bool just_began = exact ? grew && !writes : is_new;
-    if (just_began || one->client_paced || request.excused) continue;
-    ++waits_.requests;
-    if (request.has_tokens ? !may_hold : request.has_header) ++waits_.streams;
-    waits_.begun = waits_.begun || request.has_tokens;
-    if (exact) waits_.longest = std::max(waits_.longest, at - request.marked);
+    add_wait(request, *one, exact ? grew && !writes : is_new, at);
   }
   std::vector<Timing> timings;
   streams_waited_ = streams > 0 ? streams_waited_ + (at - listed_) : Duration{0};
@@ -85,6 +84,21 @@ std::vector<Timing> Progress::listed(std::span<const RequestLook* const> list, b
   unread_bytes_ = unread_bytes(at);
   find_due(at);
   return timings;
+}
+
+void Progress::add_wait(const Running& request, const RequestLook& seen, bool just_began, Time at) {
+  waits_.prepares |= seen.prepares && !request.has_tokens;
+  if (seen.client_paced) return;
+  ++waits_.open;
+  if (at - request.began >= kLastingFrom) ++waits_.lasting;
+  waits_.open_since = std::min(waits_.open_since, request.began);
+  if (just_began || request.excused) return;
+  ++waits_.requests;
+  const bool exact = seen.request_bytes.has_value();
+  const bool may_hold = exact && seen.due == TokensDue::Never;
+  if (request.has_tokens ? !may_hold : request.has_header) ++waits_.streams;
+  waits_.begun = waits_.begun || request.has_tokens;
+  if (exact) waits_.longest = std::max(waits_.longest, at - request.marked);
 }
 
 /// A first token is due only for the request that is first in line, and from then on.
@@ -113,7 +127,7 @@ std::uint64_t Progress::unread_bytes(Time since) const {
   std::uint64_t all = unanswered_.prompt_bytes, largest = all;
   for (const auto& [id, request] : list_) {
     // It has been read if a later one has, at an engine that takes them in their order.
-    const bool read = counters_.memory && request.due == TokensDue::Never &&
+    const bool read = batches() && request.due == TokensDue::Never &&
                       newest_.served_began > request.began + kTogether;
     const bool late = request.marked > since;
     if (request.has_tokens || read || late) continue;
@@ -124,13 +138,13 @@ std::uint64_t Progress::unread_bytes(Time since) const {
 }
 
 double Progress::step_time(Time since) const {
-  const std::uint64_t bytes = std::max(unread_bytes(since), batch_bytes_);
-  return prompt_time(counters_.memory ? std::min(bytes, PromptTime::kChunkBytes) : bytes);
+  const std::uint64_t bytes = std::max(unread_bytes(since), counters_->steps.batch_bytes());
+  return prompt_time(batches() ? std::min(bytes, PromptTime::kChunkBytes) : bytes);
 }
 
 /// Else a body at a path that is no API for text is an upload, whose size explains no silence.
 bool Progress::is_language_model() const {
-  return prompts_.has_canary() || counters_.heartbeat.has_value();
+  return prompts_.has_canary() || counters_->newest().heartbeat.has_value();
 }
 
 /// As follow(), where only the bytes of tokens are counted.
@@ -143,7 +157,7 @@ bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at)
   const bool grew = seen.answered > std::exchange(request.bytes, seen.answered);
   // With tools it may come late, which only errs towards patience. Agents send no other requests.
   const bool shows_speed =
-      seen.due == TokensDue::FromStart || (seen.due == TokensDue::Never && counters_.memory);
+      seen.due == TokensDue::FromStart || (seen.due == TokensDue::Never && batches());
   if (grew && !request.has_tokens && shows_speed) {
     prompts_.first_token(request.request_bytes, unread_bytes_, request.began,
                          request.began + seen.first_token);
@@ -156,7 +170,7 @@ bool Progress::follow_tokens(Running& request, const RequestLook& seen, Time at)
 bool Progress::follow(Running& request, std::uint64_t bytes, Time at) {
   if (bytes == 0) return false;
   const double seconds = seconds_in(at - request.marked);
-  const double least = OutageJudge::kIdleBytesPerSecond * std::max(1.0, seconds);
+  const double least = kIdleBytesPerSecond * std::max(1.0, seconds);
   const bool header = !std::exchange(request.has_header, true);
   const bool grew = !header && double(bytes) >= double(request.marked_bytes) + least;
   request.bytes = bytes;
@@ -176,7 +190,7 @@ void Progress::ended(const EndedRequest& request, Time at) {
   // No list may have shown its first token.
   if (request.due == TokensDue::FromStart)
     prompts_.first_token(bytes, unread_bytes_, began, began + request.first_token);
-  if (!request.streamed || !counters_.memory) prompts_.is_free(at);
+  if (!request.streamed || !batches()) prompts_.is_free(at);
   if (request.ending == Ending::Whole) served(request.streamed, began, request.model, at);
   if (request.ending != Ending::Left) return;
   ++unanswered_.abandoned;
@@ -200,19 +214,15 @@ void Progress::probed(const Sample& sample) {
     running_ = std::uint64_t(std::clamp(counters.requests(), 0.0, 1e9));
     not_listed();
   }
-  if (!counters.heartbeat || (sample.step.silent && !counters.moved_since(counters_))) return;
-  // Slots also show prompts that passed by the load balancer. PromptTime counts two bytes a token.
-  batch_bytes_ = std::uint64_t(std::min(2 * sample.step.prompt_tokens, 1e9));
   // A move shows progress after the earlier reading.
-  if (counters.moved_since(std::exchange(counters_, counters))) {
-    worked(newest_.engine = std::max(newest_.engine, newest_.read));
-    newest_.moved = ended;
-  }
-  newest_.read = ended;
+  if (counters.heartbeat && counters_->has_changed())
+    worked(newest_.engine = std::max(newest_.engine, counters_->responded_before()));
 }
 
 bool Progress::clients_gave_up(Time now) const {
-  const bool has_counters = counters_.heartbeat && now - newest_.read < RecentCount::kWindow / 2;
+  constexpr Duration kCountersTellFor = std::chrono::seconds(30);
+  const bool has_counters =
+      counters_->newest().heartbeat && now - counters_->responded_at() < kCountersTellFor;
   if (has_counters || unanswered_.abandoned < 2) return false;
   const bool patient =
       running_ > 0 && now - waits_.oldest_began > unanswered_.longest + kPollGapMax;
@@ -231,7 +241,10 @@ void Progress::served(bool streamed, Time began, std::uint64_t model, Time at) {
 
 void Progress::excuse() {
   for (auto& [id, request] : list_) request.excused = true;
-  waits_ = {.oldest_began = waits_.oldest_began};
+  waits_ = {.oldest_began = waits_.oldest_began,
+            .open = waits_.open,
+            .open_since = waits_.open_since,
+            .lasting = waits_.lasting};
   unanswered_ = {};
 }
 

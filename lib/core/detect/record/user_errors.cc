@@ -1,4 +1,4 @@
-#include "core/detect/outage/user_errors.h"
+#include "core/detect/record/user_errors.h"
 
 #include <algorithm>
 #include <utility>

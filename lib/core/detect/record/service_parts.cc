@@ -1,15 +1,13 @@
-#include "core/detect/outage/service_parts.h"
+#include "core/detect/record/service_parts.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 #include "core/detect/requests/users_say.h"
 
 namespace fettle::core {
 namespace {
-
-/// Losses over RequestLedger::kSpread fit into this.
-constexpr Duration kPartJudgedOver = std::chrono::seconds(90);
 
 std::string part_named(const char* kind, const std::string& name) {
   constexpr std::size_t kNameBytesMax = 80;
@@ -44,7 +42,7 @@ ServiceParts::Part* ServiceParts::part_of(std::uint64_t model, const std::string
   if (!parts_.contains(name)) {
     if (is_path && !adds_path) return nullptr;
     const auto worth = [](const auto& one) {
-      return std::pair(!one.second.harm.clause.empty(), one.second.used_at);
+      return std::pair(one.second.is_reported, one.second.used_at);
     };
     if (parts_.size() == kPartsMax) parts_.erase(std::ranges::min_element(parts_, {}, worth));
   }
@@ -58,16 +56,16 @@ void ServiceParts::served(const EndedRequest& request, Time at) {
   Part* part = part_of(request.speaks ? request.model : 0, request.origin.target, true, at);
   if (request.speaks) overtaken(at - request.took);
   if (part == nullptr) return;
-  part->ledger.served(at);
+  part->ledger.add(RequestLedger::Entry::Whole, at);
   part->moved_at = at;
   part->is_overdue = false;
-  if (part->harm.clause.empty()) part->usual_wait.add(seconds_in(request.first_token), at);
+  if (!part->is_reported) part->usual_wait.add(seconds_in(request.first_token), at);
 }
 
 void ServiceParts::lost(const RescuedRequest& request, Time at) {
   Part* part = part_of(request.speaks ? request.model : 0, request.origin.target, false, at);
   if (part == nullptr) return;
-  part->ledger.lost(at);
+  part->ledger.add(RequestLedger::Entry::Failed, at);
   part->errors.add({request.status, request.error}, request.identity, at);
 }
 
@@ -106,41 +104,14 @@ void ServiceParts::listed(const std::vector<RequestLook>& running, Duration hang
 
 void ServiceParts::forget_losses() {
   for (auto& [name, part] : parts_) {
-    if (part.harm.clause.empty()) part.ledger = {};
+    if (!part.is_reported) part.ledger = {};
   }
 }
 
-UserHarm ServiceParts::harm_at(const Part& part, Time now) const {
-  const RequestLedger& ledger = part.ledger;
-  const std::int64_t unserved = part.waiting + ledger.streak().lost;
-  if (part.is_overdue && unserved >= RequestLedger::kLostMin)
-    return {std::to_string(unserved) + " requests have got nothing, and later ones were served"};
-  if (ledger.lost_at() == Time{}) return {};
-  for (const RequestLedger::Sum& sum : {ledger.streak(), ledger.sum(now, kPartJudgedOver)}) {
-    const auto is_served = [&](const auto& other) {
-      return &other.second != &part && other.second.moved_at > sum.first_loss;
-    };
-    if (ledger.lasts(sum) && sum.lost > sum.served && std::ranges::any_of(parts_, is_served))
-      return {sum.in_words() + " failed or got nothing", part.errors.commonest(sum.first_loss)};
-  }
-  return {};
-}
-
-std::map<std::string, UserHarm> ServiceParts::judge(Time now) {
-  std::map<std::string, UserHarm> found;
-  for (auto& [name, part] : parts_) {
-    if (part.harm.clause.empty()) part.harm = harm_at(part, now);
-    if (part.harm.clause.empty()) continue;
-    const Time bad_at = std::max(part.ledger.lost_at(), part.overdue_at);
-    const RequestLedger::Sum recent = part.ledger.sum(now, RequestLedger::kSpread);
-    const bool is_served = part.ledger.served_at() > bad_at && recent.served >= 2 * recent.lost;
-    if (is_served || now - bad_at >= kForgottenAfter) {
-      part = {.usual_wait = part.usual_wait, .used_at = now, .moved_at = part.moved_at};
-    } else {
-      found[name] = part.harm;
-    }
-  }
-  return found;
+void ServiceParts::report(const std::string& name, bool fails) {
+  Part& part = parts_.at(name);
+  if (!std::exchange(part.is_reported, fails) || fails) return;
+  part = {.usual_wait = part.usual_wait, .used_at = part.used_at, .moved_at = part.moved_at};
 }
 
 }  // namespace fettle::core

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "core/detect/director_look.h"
-#include "core/detect/engine_counters.h"
-#include "core/detect/requests/prompt_time.h"
+#include "core/detect/record/counter_record.h"
+#include "core/detect/record/prompt_time.h"
 #include "core/detect/requests/usual.h"
 
 namespace fettle::core {
@@ -23,6 +23,12 @@ class Progress {
   static constexpr Duration kPollGapMax = std::chrono::seconds(2);
   /// Requests that come so soon after each other may be read together, or in the other order.
   static constexpr Duration kTogether = std::chrono::milliseconds(500);
+  /// A client that leaves sooner has changed its mind, and not given up.
+  static constexpr Duration kPatienceMin = std::chrono::seconds(2);
+  /// A request that has waited for less is no sign of a standstill.
+  static constexpr Duration kLastingFrom = std::chrono::seconds(5);
+  /// Keep-alive comments add fewer bytes a second to a response than this, and tokens more.
+  static constexpr std::uint64_t kIdleBytesPerSecond = 64;
 
   /// Requests that the newest two lists had or whose age is known, and that do not wait for their
   /// client.
@@ -34,6 +40,15 @@ class Progress {
     Time oldest_began;      // zero: not known
     /// Since when such a token is due, and its model has shown no work.
     Time first_token = kNever, next_token = kNever;
+    /// The requests that wait, with those that have just begun or are excused, and the oldest
+    /// start.
+    std::uint64_t open = 0;
+    Time open_since = kNever;
+    std::uint64_t lasting = 0;  // of those: they came kLastingFrom ago or earlier
+  };
+  /// Of ServerCounts, between the newest two polls.
+  struct Growth {
+    std::int64_t begun = 0, broken_off = 0, given_up = 0;
   };
   /// Work that waited in vain since the last progress. It still counts as work.
   struct Unanswered {
@@ -52,8 +67,12 @@ class Progress {
     Time engine;                // a canary passed, or the counters moved
     Time responded;             // or only the counters showed a response, perhaps to a GET
     Time broke;                 // the load balancer counted a failed connection or response
-    Time read, moved;           // the engine's counters; they had moved by then
+    Time grew;                  // a running response, by more than keep-alive comments
+    Time trickled;              // the same, however little
   };
+
+  /// `counters` outlive it.
+  explicit Progress(const CounterRecord& counters) : counters_(&counters) {}
 
   /// What the load balancer counts at the node.
   void counted(const DirectorLook& look, const ServerLook& server, Time at);
@@ -62,8 +81,8 @@ class Progress {
   std::vector<Timing> listed(std::span<const RequestLook* const> list, bool logged, Time at);
   void ended(const EndedRequest& request, Time at);
   /// No list has its requests, so all count as waiting for a response.
-  void not_listed() { waits_ = {.requests = running_}; }
-  /// Any probe of this host. It takes canaries, and the engine's counters.
+  void not_listed() { waits_ = {.requests = running_, .open = running_, .lasting = running_}; }
+  /// Any probe of this host, after the CounterRecord has got it.
   void probed(const Sample& sample);
   /// The node gets another chance: what stands still there now no longer counts as waiting.
   void excuse();
@@ -74,15 +93,18 @@ class Progress {
   [[nodiscard]] const Waits& waits() const { return waits_; }
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] const Newest& newest() const { return newest_; }
-  [[nodiscard]] const EngineCounters& counters() const { return counters_; }
+  [[nodiscard]] const Growth& growth() const { return growth_; }
+  [[nodiscard]] const CounterRecord& counters() const { return *counters_; }
+  /// The engine reports its KV cache, so it reads prompts in chunks beside other requests.
+  [[nodiscard]] bool batches() const { return counters_->newest().memory.has_value(); }
   [[nodiscard]] bool counters_stand() const {
-    return newest_.read > std::max(newest_.moved, newest_.work);
+    return counters_->responded_at() > std::max(counters_->changed_at(), newest_.work);
   }
   /// Of the prompts that it had at `since`. Later ones explain no silence: requests pile up at a
   /// hung node too.
   [[nodiscard]] std::uint64_t unread_bytes(Time since) const;
   [[nodiscard]] double prompt_time(std::optional<std::uint64_t> bytes) const {
-    return prompts_.explains(bytes, counters_.memory.has_value());
+    return prompts_.explains(bytes, batches());
   }
   /// For how many seconds those prompts may keep its counters from moving.
   [[nodiscard]] double step_time(Time since) const;
@@ -107,12 +129,15 @@ class Progress {
 
   bool follow(Running& request, std::uint64_t bytes, Time at);
   bool follow_tokens(Running& request, const RequestLook& seen, Time at);
+  void add_wait(const Running& request, const RequestLook& seen, bool just_began, Time at);
   void find_due(Time at);
   [[nodiscard]] bool is_language_model() const;
   void served(bool streamed, Time began, std::uint64_t model, Time at);
 
+  const CounterRecord* counters_;
   std::string process_;  // of the load balancer
   std::optional<ServerCounts> counts_;
+  Growth growth_;
   Time counted_;
   Time paused_from_, paused_until_;  // the newest pause of this host
   bool counts_running_ = true;
@@ -126,8 +151,6 @@ class Progress {
   Waits waits_;
   Unanswered unanswered_;
   Newest newest_;
-  EngineCounters counters_;
-  std::uint64_t batch_bytes_ = 0;  // of the prompts that its slots are reading
   PromptTime prompts_;
   std::uint64_t unread_bytes_ = 0;  // as of the newest list
 };

@@ -1,0 +1,18 @@
+// For tests of the request judge, which have no Judge that enters samples in the record.
+#pragma once
+
+#include "core/detect/user_requests.h"
+
+namespace fettle::core {
+
+inline void enter_counters(const ServiceRecord& service, const Sample& sample) {
+  if (sample.from == From::Turn && !sample.canary)
+    service.nodes.find(sample.node)->counters.take(sample);
+}
+
+inline bool probed(UserRequests& requests, const Sample& sample, Outcome counted) {
+  enter_counters(requests.record(), sample);
+  return requests.probed(sample, counted);
+}
+
+}  // namespace fettle::core
