@@ -51,7 +51,9 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
             .holds_at = sample.at + sample.latency,
             .since = says == result.says ? result.since : sample.at,
             .has_passed = result.has_passed || says == Says::Passes,
-            .full = counted == Outcome::Full};
+            .full = counted == Outcome::Full,
+            .has_server_error = counted == Outcome::BadStatus &&
+                                sample.cause.status >= FailedRequest::kFirstServerError};
   pace_ = says == Says::Passes ? sample.pace : 0;
   if (responses_ < pace_) responses_ = 0;
 }

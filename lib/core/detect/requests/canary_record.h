@@ -28,7 +28,8 @@ class CanaryRecord {
     Time holds_at;  // its end, or that of a later canary that was skipped
     Time since;     // when it began to say so
     bool has_passed = false;
-    bool full = false;  // it was rejected as by a full queue
+    bool full = false;              // it was rejected as by a full queue
+    bool has_server_error = false;  // also if it has never passed
   };
 
   /// `counted`: Judgement::counted.

@@ -397,10 +397,13 @@ UsersSay JudgedNode::say(Time now) const {
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;
   };
+  const bool canary_fails = found_.canary_says() >= CanaryRecord::Says::Error;
   // Five different requests in a row count also if they have one address, as behind a front end.
-  const bool users_fail = (breaker_.cause() == DivertCause::Failures && found_.diverted) ||
-                          record_->failing_model(now).has_value();
-  if (users_fail && found_.canary_says() >= CanaryRecord::Says::Error) {
+  // The canary may not have passed before, if their model was seldom loaded.
+  const bool model_fails = (canary_fails || (found_.canary && found_.canary->has_server_error)) &&
+                           record_->failing_model(now).has_value();
+  if (model_fails ||
+      (canary_fails && breaker_.cause() == DivertCause::Failures && found_.diverted)) {
     return as(Outcome::BadStatus, "requests fail here, and so does its canary");
   }
   if (errors.shows(TestFinding::Proof) && errors.failures >= kVerdictFailures &&

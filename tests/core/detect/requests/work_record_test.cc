@@ -148,11 +148,13 @@ TEST(FailingModel, ItHasServedThereAndFiveDifferentRequestsFailNow) {
 TEST_F(TwoHosts, OneClientsFiveDifferentFailuresConfirmACanaryThatFails) {
   run(5, [&] { fails(); });
   const auto says = [&](Outcome canary) {
-    gateway.probed({.node = "a", .outcome = canary, .at = now, .from = From::Turn, .canary = true},
-                   canary);
+    Sample sample{.node = "a", .outcome = canary, .at = now, .from = From::Turn, .canary = true};
+    sample.cause.status = canary == Outcome::Pass ? 200 : 500;
+    gateway.probed(sample, canary);
     run(1);
     return gateway.say("a", now).outcome;
   };
+  EXPECT_EQ(says(Outcome::BadStatus), Outcome::BadStatus) << "although it has never passed";
   EXPECT_NE(says(Outcome::Pass), Outcome::BadStatus);
   EXPECT_EQ(says(Outcome::BadStatus), Outcome::BadStatus);
 }
