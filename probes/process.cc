@@ -206,6 +206,7 @@ class ProcessProbe final : public Probe {
   }
 
   void add_work(core::ProcessSample& sample) const {
+    sample.served_at = node_.work().work().served_at;
     sample.canary_waits = node_.record().canary_waits;
     sample.canary_responded = node_.record().canary_responded;
     sample.requests_wait = node_.users().unanswered > 0;

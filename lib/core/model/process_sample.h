@@ -53,7 +53,7 @@ struct ProcessSample {
   bool requests_wait = false;  // at the local load balancer, and the node responds to none
   bool work_reported = false;  // by the cluster; it lasts until another canary passes
 
-  // Signals adds these from the node's WorkRecord.
+  // These are from the node's WorkRecord, and Signals brings them up to date.
   bool requests_run = false;
   Time served_at;  // when a user's response last grew or completed
   WorkFacts work{};
