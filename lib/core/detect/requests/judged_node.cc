@@ -397,11 +397,13 @@ UsersSay JudgedNode::say(Time now) const {
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;
   };
+  const double failed = newest_failed_share(table());
+  const bool many_clients_fail = failed >= 0.9;
   const bool canary_fails = found_.canary_says() >= CanaryRecord::Says::Error;
   // Five different requests in a row count also if they have one address, as behind a front end.
   // The canary may not have passed before, if their model was seldom loaded.
   const bool model_fails = (canary_fails || (found_.canary && found_.canary->has_server_error)) &&
-                           record_->failing_model(now).has_value();
+                           !many_clients_fail && record_->failing_model(now).has_value();
   if (model_fails ||
       (canary_fails && breaker_.cause() == DivertCause::Failures && found_.diverted)) {
     return as(Outcome::BadStatus, "requests fail here, and so does its canary");
@@ -423,8 +425,7 @@ UsersSay JudgedNode::say(Time now) const {
     return as(Outcome::NoProgress, "it has requests and answers none, and its peers do");
   if (stands || !is_recent(result_at_))
     return as(Outcome::Nothing, "no request for inference has ended there lately");
-  const double failed = newest_failed_share(table());
-  if (failed >= 0.9)
+  if (many_clients_fail)
     return as(Outcome::BadStatus, "nearly all requests fail here, and at its peers too");
   if (failed >= 0.5)
     return as(Outcome::Nothing,
