@@ -136,6 +136,8 @@ function fatalRequests() {
       await eventually(() => assert.strictEqual(victims.length, 2));
       for (const node of victims) await untilDown(site, node);
       first.stop.abort();
+      // The gateway learns of the second hang one poll after the verdict, so this repeat may still get in.
+      assert.strictEqual((await chat(site, FATAL).done).status, 422);
       const again = await chat(site, FATAL).done;
       assert.deepStrictEqual([again.status, again.code, victims.length], [422, 'refused', 2]);
       assert.strictEqual(await chat(site, 'And now?').done, TEXT);
