@@ -168,6 +168,21 @@ TEST(IdleNode, AnUnreadableGpuAndASilentHealthPathTakeTwoMinutes) {
   EXPECT_EQ(engine.run(600), 120);
 }
 
+TEST(NodeWithoutCounters, ItsStateFollowsTheTable) {
+  const auto state = [](GpuUse gpu, Duration cpu, bool is_stopped = false) {
+    Engine engine;
+    engine.now.gpu = gpu;
+    engine.now.canary_waits = true;
+    if (is_stopped) engine.now.stopped_cpu = seconds(1);
+    engine.run(40, cpu);
+    return engine.rule.report().is;
+  };
+  EXPECT_EQ(state(GpuUse::Busy, kBusy, true), Activity::Stopped);
+  EXPECT_EQ(state(GpuUse::NoGpu, milliseconds(1)), Activity::Idle);
+  EXPECT_EQ(state(GpuUse::Unknown, milliseconds(1)), Activity::Computing) << "its GPU may work";
+  EXPECT_EQ(state(GpuUse::NoGpu, kBusy), Activity::Computing) << "it may be one long job";
+}
+
 TEST(StoppedNode, NoGpuOrNeighbourStretchesItsLimit) {
   for (const GpuUse gpu : {GpuUse::Busy, GpuUse::Unknown, GpuUse::Unattributed}) {
     Engine engine;
