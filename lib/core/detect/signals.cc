@@ -164,10 +164,11 @@ ActivityNeeds Signals::processes(const std::string& service, Sample& sample) {
     node.stood = false;
   }
   record.elsewhere.follow(sample.at);
+  const WorkFacts work = record.work();
   for (ProcessSample& one : sample.processes) {
-    one.work = record.work();
-    one.requests_run = one.work.runs;
-    one.served_at = one.work.served_at;
+    one.work = work;
+    one.requests_run = work.runs;
+    one.served_at = work.served_at;
   }
   return (node.activity ? *node.activity : node.activity.emplace(record)).read(sample);
 }

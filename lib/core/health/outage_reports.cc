@@ -7,6 +7,7 @@
 
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
+#include "core/health/shared_work.h"
 
 namespace fettle::core {
 namespace {
@@ -17,11 +18,9 @@ std::vector<const DirectorView*> balancer_problems(const State& state, const std
   if (spec == nullptr) return {};
   std::vector<const DirectorView*> problems;
   for (const std::string& host : director_hosts(state, *spec)) {
-    const auto views = state.directors.find(host);
-    if (views == state.directors.end() || !is_live(state, host)) return {};
-    const auto view = views->second.find(service);
-    if (view == views->second.end() || view->second.problem.empty()) return {};
-    problems.push_back(&view->second);
+    const DirectorView* view = live_view(state, host, service);
+    if (view == nullptr || view->problem.empty()) return {};
+    problems.push_back(view);
   }
   return problems;
 }

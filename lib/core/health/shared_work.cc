@@ -9,9 +9,7 @@
 #include "core/model/playbook_traits.h"
 
 namespace fettle::core {
-namespace {
 
-/// Null: that host is not heard.
 const DirectorView* live_view(const State& state, const std::string& host,
                               const std::string& service) {
   const auto views = state.directors.find(host);
@@ -19,8 +17,6 @@ const DirectorView* live_view(const State& state, const std::string& host,
   const auto view = views->second.find(service);
   return view == views->second.end() ? nullptr : &view->second;
 }
-
-}  // namespace
 
 bool needs_use_of_nodes(const State& state, const ServiceSpec& service) {
   const auto has_queue = [](const ProbeSpec& probe) { return probe.options.contains("queue"); };

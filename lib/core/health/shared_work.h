@@ -9,6 +9,10 @@
 
 namespace fettle::core {
 
+/// What the service's load balancer on `host` last showed. Null: that host is not heard.
+const DirectorView* live_view(const State& state, const std::string& host,
+                              const std::string& service);
+
 /// Whether anybody but a second load balancer needs more than the failures: a host that judges the
 /// service's nodes by their work, or a playbook that reads their requests.
 bool needs_use_of_nodes(const State& state, const ServiceSpec& service);

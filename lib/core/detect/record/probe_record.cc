@@ -2,16 +2,17 @@
 
 #include "core/detect/engine_reading.h"
 #include "core/detect/track_since.h"
+#include "core/model/work_facts.h"
 
 namespace fettle::core {
 
 void ProbeRecord::take_health(const Question& question, const Sample& sample, Outcome seen) {
-  constexpr double kUnavailable = 503;
   const Time ended = sample.at + sample.latency;
   if (seen == Outcome::Timeout) health_timed_out_at = ended;
   if (question.fault_class != FaultClass::Service || seen == Outcome::CannotProbe) return;
   const bool is_unavailable =
-      seen == Outcome::BadStatus && reading_in<double>(sample.readings, "status") == kUnavailable;
+      seen == Outcome::BadStatus &&
+      reading_in<double>(sample.readings, "status") == double{FailedRequest::kUnavailable};
   const bool fails = seen == Outcome::Timeout || is_unavailable;
   if (!fails && sample.probe != health.probe) return;
   if (seen == Outcome::Pass && health.fails_since != kNever) health.recovered_at = ended;
