@@ -18,6 +18,8 @@ const STOPPED = 0; // srv_op_state: HAProxy's own check took it out
 class HaproxyWatch {
   static IDLE_MS = 20;
   static FAST_MS = 2;
+  /** The watch polls, so a test waits this long for it to show a change that Fettle has reported. */
+  static SEEN_MS = 2000;
 
   constructor(bus, socket, backend) {
     this.bus = bus;

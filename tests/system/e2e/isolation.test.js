@@ -27,7 +27,7 @@ async function start(scene, { byHand = false } = {}) {
   await site.startFettle();
   if (byHand) await site.view('apply', '-f', site.files.spec);
   await site.untilHealthy();
-  return { site, heard, watch: await site.balancer.watch() };
+  return { site, heard };
 }
 
 test('an isolation sets maint, of the living and of the dead, and ends no request', { timeout: 120000 }, () =>
@@ -47,7 +47,7 @@ test('an isolation sets maint, of the living and of the dead, and ends no reques
 
 test('a node that is held isolated leaves the spec only if that is forced', { timeout: 120000 }, () =>
   Scene.play(async (scene) => {
-    const { site, watch } = await start(scene, { byHand: true });
+    const { site } = await start(scene, { byHand: true });
     await site.nodes[1].stop();
     await site.until('nodes chat-b', (one) => one.admin === 'isolated', ISOLATED_MS);
     const without = scene.write('without.yaml', site.spec({ nodes: ['chat-a', 'chat-c'] }));
@@ -62,13 +62,13 @@ test('a node that is held isolated leaves the spec only if that is forced', { ti
     const status = await site.view('status');
     assert.deepStrictEqual(status.services[0].nodes.map((node) => node.name), ['chat-a', 'chat-c']);
     assert.strictEqual(status.open_incidents, 0);
-    assert.strictEqual(watch.states.get('chat-b'), 'maint', 'it stays as it was at its director');
+    assert.strictEqual((await site.balancer.states())['chat-b'], 'maint', 'it stays as it was at its director');
   }),
 );
 
 test('forced with restore it leaves once it has its traffic back', { timeout: 120000 }, () =>
   Scene.play(async (scene) => {
-    const { site, watch } = await start(scene, { byHand: true });
+    const { site } = await start(scene, { byHand: true });
     await site.nodes[1].stop();
     await site.until('nodes chat-b', (one) => one.admin === 'isolated', ISOLATED_MS);
     const without = scene.write('without.yaml', site.spec({ nodes: ['chat-a', 'chat-c'] }));
@@ -83,6 +83,6 @@ test('forced with restore it leaves once it has its traffic back', { timeout: 12
     assert.deepStrictEqual(left.notes, [
       'HAProxy also lists chat-b for chat, which Fettle does not watch. Add it to `nodes` or `discover`',
     ]);
-    assert.strictEqual(watch.states.get('chat-b'), 'ready');
+    assert.strictEqual((await site.balancer.states())['chat-b'], 'ready');
   }),
 );

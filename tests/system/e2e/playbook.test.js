@@ -46,7 +46,7 @@ test("an operator's playbook isolates, tells in its own words, waits and restore
         run.steps.map((step) => [step.id, step.state]),
         [['switch', 'succeeded'], ['tell', 'succeeded'], ['back', 'succeeded'], ['return', 'succeeded']],
       );
-      assert.ok(watch.changeTo('chat-a', 'ready', killed));
+      await scene.bus.until('HAProxy has chat-a back', HaproxyWatch.SEEN_MS, () => watch.changeTo('chat-a', 'ready', killed));
       const [incident] = (await site.view('incidents')).incidents;
       assert.ok(incident.resolved_at && incident.mttr_ms > 0);
     }),

@@ -88,7 +88,8 @@ test('a person isolates and restores over the local socket; the last node stays'
       const run = await site.view('isolate', 'chat-a', '--reason', 'a new disk');
       assert.strictEqual(run.state, 'succeeded');
       assert.strictEqual(run.fence.term, (await site.view('status')).cluster.term);
-      assert.ok(watch.changes.some((one) => one.server === 'chat-a' && one.at >= began));
+      await scene.bus.until('HAProxy has changed chat-a', HaproxyWatch.SEEN_MS, () =>
+        watch.changes.some((one) => one.server === 'chat-a' && one.at >= began));
       await assert.rejects(site.view('isolate', 'chat-b'), /exit 4\n[^]*last_node/);
       await assert.rejects(site.view('isolate', 'chat-x'), /exit 4\n[^]*chat-x/);
       assert.strictEqual((await site.view('restore', 'chat-a')).state, 'succeeded');
