@@ -130,7 +130,7 @@ _fettle() {
     ['fettle rollout start']='--reason --force --no-wait'
     ['fettle rollout status']='--follow'
     ['fettle run']='--node --reason --no-wait --dry-run'
-    ['fettle setup']='-y --yes --edit --dry-run --replace --observe --receiver --receiver-kind --name --cluster --address --haproxy-config --haproxy-socket --nginx-config --traefik-config --litellm-config --container-socket --backend --node --gateway --listen --no-gateway --invite --three-voters --api-key-file --tls-ca --path --compose'
+    ['fettle setup']='-y --yes --edit --dry-run --replace --observe --receiver --receiver-kind --name --cluster --address --haproxy-config --haproxy-socket --nginx-config --traefik-config --litellm-config --container-socket --backend --node --gateway --listen --no-gateway --in-place --invite --three-voters --api-key-file --tls-ca --path --compose'
     ['fettle silence add']='--for --reason'
     ['fettle slo']='--window'
     ['fettle spec']='--revision --history'

@@ -34,6 +34,7 @@ struct Plan {
     for (const Service& service : services) {
       if (!service.listen || has(all, to_string(*service.listen))) continue;
       all.push_back(to_string(*service.listen));
+      for (const core::Address& other : service.also_listen) all.push_back(to_string(other));
     }
     return all;
   }

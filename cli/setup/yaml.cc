@@ -137,9 +137,13 @@ std::string engine_yaml(const Service& service) {
 
 std::string traffic_yaml(const Service& service) {
   if (service.listen) {
-    const bool passes_all = service.identity.has_own_api && core::is_loopback(service.listen->host);
+    const bool passes_all = service.in_place || (service.identity.has_own_api &&
+                                                 core::is_loopback(service.listen->host));
+    Words others;
+    for (const core::Address& other : service.also_listen) others.push_back(to_string(other));
     return choice(4, "Fettle's gateway takes this service's requests here.",
                   "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) +
+                      (others.empty() ? "" : ", also_listen: " + list_of(others)) +
                       (service.paths.empty() ? "" : ", paths: " + list_of(service.paths)) +
                       (passes_all ? ", transparent: true" : "") + ", keep_alive: true}");
   }

@@ -23,6 +23,9 @@ std::vector<const CLI::Option*> add_guided_options(CLI::App& verb, setup::Option
           add("--listen", "ADDR", listen, "use the gateway, with this one address for all services")
               ->excludes("--gateway"),
           verb.add_flag("--no-gateway", options.no_gateway, "do not propose the gateway"),
+          verb.add_flag("--in-place", options.in_place,
+                        "the gateway takes each engine's address, so no client changes")
+              ->excludes("--no-gateway", "--gateway"),
           add("--invite", "NAME", options.invite,
               "create a cluster if needed, and print the command for this other host"),
           verb.add_flag("--three-voters", options.three_voters,
