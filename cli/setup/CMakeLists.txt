@@ -1,13 +1,13 @@
 # `fettle setup`. The first library decides and is pure; the second looks at the host and acts.
 fettle_library(proposal
   SOURCES access_advice.cc advice.cc cluster.cc containers.cc coverage.cc deaths.cc engines.cc first_balancer.cc gateway.cc
-    engine_ports.cc haproxy.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc signs.cc words.cc yaml.cc
+    engine_ports.cc haproxy.cc in_place.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc signs.cc words.cc yaml.cc
     compose/compose_plan.cc edit/compose_file.cc edit/connection.cc edit/splice.cc
     membership/config_edits.cc membership/model_match.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
-    host_access.cc named_servers.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
+    host_access.cc in_place_host.cc named_servers.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
     compose/compose_setup.cc join_host.cc process_owner.cc steps.cc traefik_config.cc write.cc
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc

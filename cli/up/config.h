@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/up/in_place.h"
+#include "cli/setup/in_place.h"
 #include "cli/up/paths.h"
 #include "cli/up/servers.h"
 #include "core/model/ip_range.h"
@@ -35,7 +35,7 @@ struct Settings {
   std::optional<core::SourceFile> file;  // --file
   std::map<std::string, std::string> file_secrets;
   std::string folder;  // in which the command runs; empty: this process's
-  std::optional<InPlace> in_place;
+  std::optional<setup::InPlace> in_place;
   bool has_gateway = true;                      // without one, `listen` is the engine's address
   bool chooses_port = false;                    // `listen` gives way to the engine
   bool is_unit = false;                         // it runs as the unit of --install

@@ -97,7 +97,8 @@ Status read_servers(const Options& options, Settings& settings) {
     return fail(Code::Invalid, "--listen has the engine's own port. Give one of the two another.");
   }
   // Without a name, earlier releases passed that word on.
-  if (!options.name.empty() && !options.in_place && setup::has(settings.command, kPortPlaceholder))
+  if (!options.name.empty() && !options.in_place &&
+      setup::has(settings.command, setup::kPortPlaceholder))
     return fail(Code::Invalid, "{port} needs --in-place. Add that, or write the engine's port.");
   return check_command(settings.command);
 }

@@ -1,13 +1,11 @@
 // `fettle up --in-place`: the addresses that a command would bind, and the moved command.
-#include "cli/up/in_place.h"
+#include "cli/setup/in_place.h"
 
 #include <gtest/gtest.h>
 
 #include "base/text.h"
 
-namespace fettle::cli::up::in_place_test {
-
-using setup::Words;
+namespace fettle::cli::setup::in_place_test {
 
 /// `line` is as in a shell, with its variables first.
 Result<InPlace> plan_of(const std::string& line, const std::string& listen = "", bool ipv6 = true) {
@@ -105,4 +103,4 @@ TEST(InPlace, WhatCannotBeMovedIsRefusedWithItsCause) {
   }
 }
 
-}  // namespace fettle::cli::up::in_place_test
+}  // namespace fettle::cli::setup::in_place_test

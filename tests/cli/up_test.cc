@@ -53,7 +53,7 @@ TEST(UpAddresses, AMovedEngineBeyondLoopbackIsAWarning) {
   Settings settings = kSettings;
   const Server exposed{.address = {"127.0.0.1", 17800}, .is_exposed = true};
   EXPECT_EQ(about_exposed(exposed, settings), "");
-  settings.in_place = InPlace{};
+  settings.in_place = setup::InPlace{};
   EXPECT_EQ(about_exposed({}, settings), "");
   EXPECT_TRUE(about_exposed(exposed, settings).contains("--listen 0.0.0.0:8080"));
   settings.listen.host = "0.0.0.0";

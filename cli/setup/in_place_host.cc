@@ -3,25 +3,25 @@
 
 #include <filesystem>
 
-#include "cli/up/in_place.h"
+#include "cli/setup/in_place.h"
 #include "io/host/process.h"
 #include "io/loop/files.h"
 #include "io/loop/timer.h"
 #include "io/net/address.h"
 #include "io/net/whereabouts.h"
 
-namespace fettle::cli::up {
+namespace fettle::cli::setup {
 namespace {
 
 constexpr std::size_t kInPlaceTextMax = std::size_t{1} << 20U;
 
-setup::Words assignments_of_this_process() {
-  setup::Words all;
+Words assignments_of_this_process() {
+  Words all;
   for (char* const* one = environ; *one != nullptr; ++one) all.emplace_back(*one);
   return all;
 }
 
-std::string output_in_this_folder(const setup::Words& words) {
+std::string output_in_this_folder(const Words& words) {
   constexpr core::Duration kWithin = std::chrono::seconds(30);
   std::error_code ignored;
   io::ProcessCommand command{
@@ -58,4 +58,4 @@ InPlaceHost this_host() {
   return host;
 }
 
-}  // namespace fettle::cli::up
+}  // namespace fettle::cli::setup

@@ -1,4 +1,4 @@
-#include "cli/up/in_place.h"
+#include "cli/setup/in_place.h"
 
 #include <algorithm>
 
@@ -7,13 +7,9 @@
 #include "spec/addresses.h"
 #include "spec/engines.h"
 
-namespace fettle::cli::up {
+namespace fettle::cli::setup {
 namespace moving {
 namespace {
-
-using setup::has;
-using setup::split;
-using setup::Words;
 
 constexpr const char* kLoopback = "127.0.0.1";
 constexpr const char* kOllamaHost = "OLLAMA_HOST";
@@ -246,16 +242,16 @@ bool fill_placeholders(const InPlaceWish& wish, const InPlaceHost& host, InPlace
 }  // namespace
 }  // namespace moving
 
-setup::Words InPlace::addresses() const {
-  setup::Words all;
+Words InPlace::addresses() const {
+  Words all;
   for (const core::Address& address : listen) all.push_back(to_string(address));
   return all;
 }
 
 nlohmann::ordered_json InPlace::traffic() const {
-  const setup::Words all = addresses();
+  const Words all = addresses();
   nlohmann::ordered_json keys{{"listen", all.front()}, {"transparent", true}};
-  if (all.size() > 1) keys["also_listen"] = setup::Words(all.begin() + 1, all.end());
+  if (all.size() > 1) keys["also_listen"] = Words(all.begin() + 1, all.end());
   return keys;
 }
 
@@ -294,4 +290,4 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
   return plan;
 }
 
-}  // namespace fettle::cli::up
+}  // namespace fettle::cli::setup

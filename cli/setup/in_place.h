@@ -22,14 +22,14 @@
 #include "cli/setup/words.h"
 #include "core/model/model.h"
 
-namespace fettle::cli::up {
+namespace fettle::cli::setup {
 
 /// Stands for the engine's new port: anywhere in a word of the command, or as a variable's whole
 /// value or its end after a colon.
 inline constexpr std::string_view kPortPlaceholder = "{port}";
 
 struct InPlaceWish {
-  setup::Words command;
+  Words command;
   std::uint16_t free_port = 0;          // for the engine
   std::optional<core::Address> listen;  // `--listen`, if it was given: it names the former address
 };
@@ -38,9 +38,9 @@ struct InPlaceWish {
 struct InPlaceHost {
   std::map<std::string, std::string> environment;
   bool has_ipv6 = true;
-  std::function<setup::Words(const std::string& name)> resolve;  // to numeric addresses
+  std::function<Words(const std::string& name)> resolve;  // to numeric addresses
   std::function<std::string(const std::string& path)> read_file;
-  std::function<std::string(const setup::Words& command)> output_of;
+  std::function<std::string(const Words& command)> output_of;
 };
 
 /// With the environment and folder of this process. Its functions block, for at most 30 s.
@@ -50,11 +50,11 @@ struct InPlace {
   std::vector<core::Address> listen;  // the engine's former addresses: numeric, and at least one
   core::Address engine;               // its new one
   std::string profile;                // such as `ollama`; empty: the command does not show it
-  setup::Words command;
+  Words command;
   std::map<std::string, std::string> variables;  // only those that change
-  setup::Words warnings;                         // whole sentences
+  Words warnings;                                // whole sentences
 
-  [[nodiscard]] setup::Words addresses() const;
+  [[nodiscard]] Words addresses() const;
   /// `listen`, `transparent` and perhaps `also_listen`.
   [[nodiscard]] nlohmann::ordered_json traffic() const;
 };
@@ -62,4 +62,4 @@ struct InPlace {
 /// Invalid, with what to do: the engine cannot be moved, or the gateway cannot take its place.
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host);
 
-}  // namespace fettle::cli::up
+}  // namespace fettle::cli::setup
