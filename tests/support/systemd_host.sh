@@ -4,7 +4,7 @@
 # root, systemd and a cgroup v2 mount; no image, no container engine.
 #
 #   systemd_host.sh run FOLDER TREE        boots with TREE copied over /, and is the host: it dies
-#                                          with this process (KILL it, it ignores TERM)
+#                                          with this process, and keeps its files at a reboot
 #   systemd_host.sh wait FOLDER            returns when it is up
 #   systemd_host.sh exec FOLDER COMMAND…   runs a command in it
 #   systemd_host.sh clear FOLDER           after its end: its last process, its cgroups, its files
@@ -17,6 +17,7 @@ set -euo pipefail
 
 readonly up_seconds=90
 readonly gone_seconds=20
+readonly rebooted=129 # the exit status after SIGHUP
 
 usage() {
   sed -n 6,10p "$0" >&2
@@ -85,7 +86,6 @@ settings() {
   local root=$1 name=$2
   tr -d - </proc/sys/kernel/random/uuid >"$root/etc/machine-id"
   echo "$name" >"$root/etc/hostname"
-  hostname "$name"
   : >"$root/etc/fstab"
   rm -rf "$root/var/log/journal"
   mkdir -p "$root/etc/systemd/journald.conf.d"
@@ -110,28 +110,34 @@ own_package_database() {
     /var/lib/dpkg/status >"$folder/status"
 }
 
-# Inside the namespaces, as the process that becomes systemd.
-boot() {
+# The files that outlast a reboot.
+make_disk() {
   local place=$1 tree=$2 name=$3 shared=$4 root
-  mount --make-rprivate /
   mount -t tmpfs -o mode=755 tmpfs "$place"
   mkdir "$place/upper" "$place/work" "$place/root"
   mount -t overlay overlay \
     -o "lowerdir=/,upperdir=$place/upper,workdir=$place/work" "$place/root"
   root=$place/root
   cp -a "$tree/." "$root/"
-  mount_root "$root"
   if [ -n "$shared" ]; then
     mkdir -p "$root/opt/shared"
     mount --bind -o ro "$shared" "$root/opt/shared"
-    if [ ! -e "$root$shared" ]; then # it is on another file system, and its programs may name their own path
-      mkdir -p "$root$(dirname "$shared")"
-      ln -s /opt/shared "$root$shared"
-    fi
   fi
   quiet_services "$root"
   settings "$root" "$name"
   own_package_database "$root"
+}
+
+# Inside the namespaces, as the process that becomes systemd.
+boot() {
+  local root=$1 shared=$2
+  mount_root "$root"
+  if [ -n "$shared" ] && [ ! -e "$root$shared" ] && [ ! -L "$root$shared" ]; then
+    # It is on another file system, and its programs may name their own path.
+    mkdir -p "$root$(dirname "$shared")"
+    ln -s /opt/shared "$root$shared"
+  fi
+  hostname -F "$root/etc/hostname"
   mkdir "$root/.old"
   cd "$root"
   pivot_root . .old
@@ -163,15 +169,26 @@ inside() {
 }
 
 # --kill-child: the kernel ends PID 1, and with it everything inside, when unshare is gone.
-run() {
-  local folder=$1 tree=$2 shared=${3:-} cgroup
-  cgroup=$(cgroup_of "$folder")
+start_init() {
+  local folder=$1 shared=$2
+  echo "$BASHPID" >"$folder/unshare.pid"
+  echo "$BASHPID" >"$(cgroup_of "$folder")/cgroup.procs"
+  exec setpriv --pdeathsig KILL unshare --mount --pid --fork --kill-child --uts --ipc --cgroup --net \
+    "$0" boot "$folder/place/root" "$shared"
+}
+
+# In a mount namespace of its own. At a reboot, the kernel ends a namespace's PID 1 with SIGHUP.
+power() {
+  local folder=$1 tree=$2 shared=${3:-} code=$rebooted
   mkdir -p "$folder/place"
-  mkdir "$cgroup"
-  echo $$ >"$cgroup/cgroup.procs"
-  echo $$ >"$folder/unshare.pid"
-  exec unshare --mount --pid --fork --kill-child --uts --ipc --cgroup --net \
-    "$0" boot "$folder/place" "$tree" "$(basename "$folder")" "$shared"
+  make_disk "$folder/place" "$tree" "$(basename "$folder")" "$shared"
+  while [ "$code" = "$rebooted" ]; do
+    until_so "$gone_seconds" no_cgroup "$(cgroup_of "$folder")"
+    mkdir "$(cgroup_of "$folder")"
+    code=0
+    (start_init "$folder" "$shared") || code=$?
+  done
+  exit "$code"
 }
 
 wait_up() {
@@ -202,7 +219,8 @@ verb=$1
 shift
 case "$verb" in
   boot) boot "$@" ;;
-  run) run "$@" ;;
+  power) power "$@" ;;
+  run) exec unshare --mount "$0" power "$@" ;;
   wait) wait_up "$@" ;;
   exec) inside "$@" ;;
   clear) clear_up "$@" ;;

@@ -2,9 +2,11 @@
 // adds. Ended with its scene.
 'use strict';
 
+const assert = require('assert');
 const fs = require('fs');
 const path = require('path');
 const { spawn } = require('child_process');
+const { eventually } = require('./eventually.js');
 const { runToEnd } = require('./processes.js');
 const { BIN, ROOT } = require('./scene.js');
 
@@ -85,9 +87,20 @@ class SystemdHost {
       await runToEnd(SCRIPT, ['clear', host.folder], END_MS);
     });
     scene.processes.start(name, SCRIPT, ['run', host.folder, tree, shared]);
-    await runToEnd(SCRIPT, ['wait', host.folder], BOOT_MS);
-    host.pid = fs.readFileSync(path.join(host.folder, 'init.pid'), 'utf8').trim();
+    await host.#untilUp();
     return host;
+  }
+
+  async #untilUp() {
+    await runToEnd(SCRIPT, ['wait', this.folder], BOOT_MS);
+    this.pid = fs.readFileSync(path.join(this.folder, 'init.pid'), 'utf8').trim();
+  }
+
+  /** An orderly shutdown, and a new boot from the same files. /run, /tmp, the journal and the network begin anew. */
+  async reboot() {
+    await runToEnd('bash', ['-c', `kill -s RTMIN+5 ${this.pid}`]); // from outside, because the shutdown could end a `systemctl reboot`
+    await eventually(() => assert.ok(!fs.existsSync(`/proc/${this.pid}`), 'the host has not shut down'), BOOT_MS);
+    await this.#untilUp();
   }
 
   /** Joins hosts by a switch in the first one. Each gets an `address`. */
