@@ -9,7 +9,7 @@ std::string ca_file(const std::string& service, const Tls& tls) {
 }
 
 std::string auth_line(const std::string& service) {
-  return "auth: {type: bearer, secret: " + scalar(service + "_key") + "}";
+  return "auth: " + spec::edit::build_auth(service + "_key");
 }
 
 std::string key_advice(const std::string& service, const Identity& identity) {
@@ -20,10 +20,12 @@ std::string key_advice(const std::string& service, const Identity& identity) {
          service + "_key (mode 600).";
 }
 
+spec::edit::NewTls describe_tls(const std::string& service, const Tls& tls) {
+  return {ca_file(service, tls), tls.server_name, tls_advice(service, tls)};
+}
+
 std::string tls_line(const std::string& service, const Tls& tls) {
-  const std::string name =
-      tls.server_name.empty() ? "" : ", server_name: " + scalar(tls.server_name);
-  return "tls: {ca: " + scalar(ca_file(service, tls)) + name + "}";
+  return "tls: " + spec::edit::build_tls(describe_tls(service, tls));
 }
 
 std::string tls_advice(const std::string& service, const Tls& tls) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/setup/engines.h"
+#include "spec/edit/new_service.h"
 
 namespace fettle::cli::setup {
 
@@ -18,6 +19,7 @@ std::string ca_file(const std::string& service, const Tls& tls);
 /// `tls: {ca: FILE}`. If no known CA signed the certificate, the operator must supply the file.
 /// Until then the probes cannot probe, which changes no verdict. Plain HTTP would make nodes down.
 std::string tls_line(const std::string& service, const Tls& tls);
+spec::edit::NewTls describe_tls(const std::string& service, const Tls& tls);
 
 /// That the servers speak TLS, and what the operator must still do.
 std::string tls_advice(const std::string& service, const Tls& tls);

@@ -109,7 +109,9 @@ void offer_haproxy(const Found& found, const std::vector<Service>& services, Pla
 
 std::string single_note(const Service& service) {
   const std::string start = service.name + " has one node, so it needs no load balancer. Fettle ";
-  const std::string unit = service.nodes.front().asked.restarts();
+  const Asked& asked = service.nodes.front().asked;
+  if (asked.auto_removed) return start + "watches it and alerts.";
+  const std::string unit = asked.restarts();
   return start + (unit.empty() ? "watches it and alerts. A restart needs a unit or a container."
                                : "watches it, and restarts " + unit + " when it fails.");
 }

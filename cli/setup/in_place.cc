@@ -248,13 +248,6 @@ Words InPlace::addresses() const {
   return all;
 }
 
-nlohmann::ordered_json InPlace::traffic() const {
-  const Words all = addresses();
-  nlohmann::ordered_json keys{{"listen", all.front()}, {"transparent", true}};
-  if (all.size() > 1) keys["also_listen"] = Words(all.begin() + 1, all.end());
-  return keys;
-}
-
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) {
   InPlace plan{.engine = {moving::kLoopback, wish.free_port}};
   plan.warnings.emplace_back(

@@ -5,7 +5,7 @@
 //    user's own command for units and for what is shown, since the port may differ at each run.
 // 2. Run InPlace::command, with InPlace::variables set over the environment.
 // 3. The node's address is InPlace::engine.
-// 4. Merge traffic() into the service's `traffic`, and list addresses() under `allow.gateway`.
+// 4. Give InPlace::listen to the service's gateway, and list addresses() under `allow.gateway`.
 // 5. Print the warnings.
 //
 // The gateway never gets the engine's key, so it cannot add one to a request.
@@ -13,7 +13,6 @@
 
 #include <functional>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <vector>
@@ -55,8 +54,6 @@ struct InPlace {
   Words warnings;                                // whole sentences
 
   [[nodiscard]] Words addresses() const;
-  /// `listen`, `transparent` and perhaps `also_listen`.
-  [[nodiscard]] nlohmann::ordered_json traffic() const;
 };
 
 /// Invalid, with what to do: the engine cannot be moved, or the gateway cannot take its place.

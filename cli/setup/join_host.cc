@@ -15,6 +15,7 @@
 #include "cli/setup/membership/model_match.h"
 #include "cli/setup/membership/rejoin.h"
 #include "cli/setup/named_servers.h"
+#include "cli/setup/restart_advice.h"
 #include "cli/setup/steps.h"
 #include "core/model/allow.h"
 #include "io/loop/files.h"
@@ -54,6 +55,7 @@ class HostJoin {
     FETTLE_CHECK(look_here());
     FETTLE_TRY(reply_, ask_voter(true));
     for (const ordered_json& note : reply_.at("notes")) notes_.push_back(cell(note));
+    FETTLE_CHECK(check_new_service());
     FETTLE_CHECK(check_receiver());
     FETTLE_CHECK(check_secrets());
     if (reply_.at("nodes").empty() && !hidden_.empty()) {
@@ -229,6 +231,7 @@ class HostJoin {
     notes_ = found.notes;
     offer_ = {{"servers", ordered_json::array()},
               {"service", options_.service},
+              {"new_service", options_.new_service},
               {"gateway", !options_.no_gateway},
               {"ports_in_use", found.ports}};
     std::set<std::uint16_t> ports;
@@ -308,9 +311,15 @@ class HostJoin {
   /// The server was queried at `local`, and other hosts reach it at `at`.
   void offer(const Found& found, const core::Address& local, const core::Address& at) {
     const Asked& asked = found.servers.at(local);
+    const core::ServerTraits traits = traits_of(asked.identity);
     offer_["servers"].push_back({{"address", to_string(at)},
-                                 {"engine", asked.identity.engine},
-                                 {"model", asked.identity.listed_model},
+                                 {"engine", traits.engine},
+                                 {"model", traits.model},
+                                 {"health_path", traits.health_path},
+                                 {"has_short_model_list", traits.has_short_model_list},
+                                 {"has_own_api", traits.has_own_api},
+                                 {"is_proxy", traits.is_proxy},
+                                 {"judges_work", traits.judges_work},
                                  {"unit", asked.unit},
                                  {"container", asked.container},
                                  {"tls", asked.identity.tls.has_value()},
@@ -320,6 +329,7 @@ class HostJoin {
       notes_.push_back("Fettle cannot restart " + to_string(at) +
                        ": it has no systemd service or container of its own.");
     }
+    if (asked.auto_removed) notes_.push_back(auto_removal_warning(asked.container));
     if (asked.identity.needs_key && reply_.at("engine_secrets").empty()) {
       notes_.push_back(to_string(at) +
                        " asks for an API key. Give its service `auth` in the spec.");
@@ -329,6 +339,20 @@ class HostJoin {
   std::string secrets_folder() const { return member_.value_or(spec::MemberFile{}).secrets; }
   std::string receiver_path() const {
     return secrets_folder() + "/" + reply_.value("receiver_secret", "");
+  }
+
+  /// An older voter ignores the wish, and no voter moves a node that the spec has already.
+  Status check_new_service() const {
+    const auto is_in_it = [&](const ordered_json& node) {
+      return node.at("service") == options_.new_service;
+    };
+    if (options_.new_service.empty() || std::ranges::any_of(reply_.at("nodes"), is_in_it))
+      return {};
+    return fail(Code::Conflict,
+                "Nothing was changed, because no server would become " +
+                    ascii(options_.new_service) +
+                    ". Name one that other hosts can reach, and that is not in the spec yet. " +
+                    voter() + " must not run an older release than this host.");
   }
 
   Status check_receiver() const {

@@ -15,6 +15,7 @@ struct HostOptions {
   bool no_gateway = false;
   Words urls;
   std::string service;
+  std::string new_service;
   std::string receiver;
   std::string container_socket;
 

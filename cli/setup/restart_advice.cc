@@ -60,6 +60,12 @@ void advise_on_process(const std::string& node, const BareProcess& process,
 
 }  // namespace
 
+std::string auto_removal_warning(const std::string& container) {
+  return "WARNING: the container " + container +
+         " was started with --rm. A crash removes it, and Fettle cannot create it again. Start it "
+         "with `--restart unless-stopped` instead.";
+}
+
 std::vector<Change> restart_advice(const std::vector<Service>& services) {
   std::vector<Change> advice;
   for (const Service& service : services) {

@@ -11,4 +11,7 @@ namespace fettle::cli::setup {
 /// a user's unit: lingering, if that is off. The value of a key or token is not shown.
 std::vector<Change> restart_advice(const std::vector<Service>& services);
 
+/// For a container that its runtime removes when it ends.
+std::string auto_removal_warning(const std::string& container);
+
 }  // namespace fettle::cli::setup

@@ -5,7 +5,9 @@
 #include "base/text.h"
 #include "cli/setup/access_advice.h"
 #include "cli/setup/model_list.h"
+#include "cli/setup/restart_advice.h"
 #include "core/model/metrics_flag.h"
+#include "spec/edit/new_service.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -169,10 +171,38 @@ std::vector<Service> from_backends(const Found& found, const Options& options, W
   return services;
 }
 
-/// Servers without HAProxy: those with the same engine and model are one service.
+/// Its unit or container, as a name: `chat` for `anna/chat.service` and `ai/chat`. Empty: none.
+std::string runner_name(const Asked& asked) {
+  const Words parts = split(asked.container.empty() ? asked.unit : asked.container, "/");
+  if (parts.empty()) return "";
+  const std::string& name = parts[std::min<std::size_t>(1, parts.size() - 1)];
+  return name.substr(0, name.rfind(".service"));
+}
+
+/// Empty: nothing is known of the server.
+std::string name_of_loose(const Asked& asked, bool by_runner) {
+  if (by_runner && !runner_name(asked).empty()) return runner_name(asked);
+  const Identity& is = asked.identity;
+  if (is.engine.empty() && !is.has_own_api) return "";
+  return spec::edit::usual_service_name(
+      {.engine = is.engine, .model = is.model, .has_own_api = is.has_own_api});
+}
+
+/// Clients reach the replicas of a Compose service by its one name, and any other server by an
+/// address of its own.
+std::string shared_address(const Found& found, const Node& node) {
+  const Container* container = container_at(found.containers, node.address, false);
+  if (!node.follows || container->service.empty()) return to_string(node.address);
+  return container->project + "/" + container->service;
+}
+
+/// Servers without a load balancer. Those with the same engine and model are one service, unless
+/// the options say that no gateway will join them.
 void add_loose(const Found& found, const Options& options, std::vector<Service>& services,
                Words& notes) {
-  std::map<std::tuple<std::string, std::string, bool>, std::vector<Node>> groups;
+  const bool stay_apart = options.no_gateway || options.in_place;
+  std::map<std::tuple<std::string, std::string, bool>, std::map<std::string, std::vector<Node>>>
+      kinds;
   for (const core::Address& address : found.loose) {
     Node node{.address = address, .asked = asked_at(found, address)};
     node.follows = follows_container(found, node);
@@ -184,20 +214,20 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
     const Identity& is = node.asked.identity;
     const bool by_file = options.only_nodes && is_file_path(is.model);  // as `fettle up` does
     const std::string model = by_file ? is.model.substr(is.model.rfind('/') + 1) : is.model;
-    groups[{is.engine, model, is.tls.has_value()}].push_back(node);
+    kinds[{is.engine, model, is.tls.has_value()}][stay_apart ? shared_address(found, node) : ""]
+        .push_back(node);
   }
-  for (const auto& [kind, nodes] : groups) {
-    const auto& [engine, model, tls] = kind;
-    const bool is_own = engine.empty() && nodes.front().asked.identity.has_own_api;
-    const std::string name = is_own          ? "app"
-                             : model.empty() ? engine
-                                             : model.substr(model.rfind('/') + 1);
-    services.push_back({.name = lower_case(name), .nodes = nodes});
-    std::vector<core::Address> addresses;
-    for (const Node& node : nodes) addresses.push_back(node.address);
-    if (!std::ranges::all_of(nodes, &Node::follows)) continue;
-    set_discovery(found.containers, services_to_discover(found.containers, addresses),
-                  services.back());
+  for (const auto& [kind, groups] : kinds) {
+    for (const auto& [shared, nodes] : groups) {
+      // The model would not tell several apart, and in place it may change.
+      const bool by_runner = groups.size() > 1 || options.in_place;
+      services.push_back({.name = name_of_loose(nodes.front().asked, by_runner), .nodes = nodes});
+      std::vector<core::Address> addresses;
+      for (const Node& node : nodes) addresses.push_back(node.address);
+      if (!std::ranges::all_of(nodes, &Node::follows)) continue;
+      set_discovery(found.containers, services_to_discover(found.containers, addresses),
+                    services.back());
+    }
   }
 }
 
@@ -284,6 +314,9 @@ void add_notes(const Service& service, Words& notes) {
     if (!node.asked.identity.answers) silent.push_back(node.name);
   }
   if (!silent.empty()) notes.push_back("No response came from " + few(silent) + ".");
+  for (const Node& node : service.nodes) {
+    if (node.asked.auto_removed) notes.push_back(auto_removal_warning(node.asked.container));
+  }
   if (service.identity.engine == "generic" && !service.identity.judges_work) {
     notes.push_back(service.name +
                     " gets no canary, so a hang behind a good /health may be missed. Set `engine` "
@@ -339,6 +372,32 @@ Identity common_identity(const std::vector<Node>& nodes) {
   common.evidence = common.hidden_by_key ? "the servers do not name their engine without a key"
                                          : "no server responded as a known engine";
   return common;
+}
+
+core::ServerTraits traits_of(const Identity& identity) {
+  constexpr std::size_t kListedMax = 32;  // an `http` probe reads 64 KiB
+  const std::size_t listed = identity.listed_ids.size();
+  return {.engine = identity.engine,
+          .model = identity.listed_model,
+          .health_path = identity.health_path,
+          .several_models = identity.several_models,
+          .has_short_model_list = listed > 0 && listed <= kListedMax,
+          .has_own_api = identity.has_own_api,
+          .is_proxy = identity.is_litellm,
+          .judges_work = identity.judges_work};
+}
+
+core::ServerTraits traits_of(const std::vector<Node>& nodes) {
+  const Identity common = common_identity(nodes);
+  core::ServerTraits traits = traits_of(common);
+  traits.has_short_model_list = std::ranges::all_of(
+      nodes, [](const Node& node) { return traits_of(node.asked.identity).has_short_model_list; });
+  traits.model = common.model;
+  if (common.engine != "generic" || nodes.empty()) return traits;
+  const std::string& first = nodes.front().asked.identity.listed_model;
+  const auto lists_it = [&](const Node& node) { return node.asked.identity.listed_model == first; };
+  if (std::ranges::all_of(nodes, lists_it)) traits.model = first;
+  return traits;
 }
 
 std::string unique_name(const std::string& wish, std::set<std::string>& taken) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/setup/found.h"
+#include "core/model/spec/server_traits.h"
 
 namespace fettle::cli::setup {
 
@@ -41,6 +42,10 @@ struct Service {
 
 /// What the nodes agree on, and all that any of them needs.
 Identity common_identity(const std::vector<Node>& nodes);
+
+/// What a service of these nodes is built from. Its model is the one that all of them list.
+core::ServerTraits traits_of(const std::vector<Node>& nodes);
+core::ServerTraits traits_of(const Identity& identity);
 
 /// A valid name close to `wish` that is not in `taken`. Adds it there.
 std::string unique_name(const std::string& wish, std::set<std::string>& taken);

@@ -8,10 +8,15 @@
 namespace fettle::cli::setup {
 namespace {
 
+using spec::edit::Entry;
+using spec::edit::list_of;
+
 constexpr const char* kHeading =
     "# Written by `fettle setup`. You may edit this file; then run `systemctl reload fettled`.\n"
     "# With several voters, the spec changes only by `fettle apply -f /etc/fettle/conf.d`.\n"
     "# All keys: /usr/share/doc/fettle/docs/reference/spec.md\n";
+
+constexpr const char* kSteersHere = "Fettle takes a failed node out of traffic here.";
 
 /// A comment, and the line that it explains, if there is one.
 std::string choice(std::size_t indent, const std::string& why, const std::string& line = "") {
@@ -19,14 +24,30 @@ std::string choice(std::size_t indent, const std::string& why, const std::string
   return wrapped(blanks + "# ", why) + (line.empty() ? "" : blanks + line + "\n");
 }
 
-std::string list_of(Words words) {
-  for (std::string& word : words) word = scalar(word);
-  return "[" + joined(words) + "]";
+/// In block style, with its comments. `mark` is what stands before its first line.
+std::string block_of(const Entry& entry, std::size_t indent, const std::string& mark = "") {
+  const std::size_t outer = indent - mark.size();
+  std::string text = entry.why.empty() ? "" : choice(outer, entry.why);
+  if (entry.is_comment()) return text;
+  const std::string start = std::string(outer, ' ') + mark;
+  if (entry.key.empty() && entry.value.empty()) {
+    for (const Entry& one : entry.below)
+      text += block_of(one, indent + 2, &one == entry.below.data() ? "- " : "");
+    return text;
+  }
+  text += start + (entry.key.empty() ? "-" : entry.key + ":");
+  if (!entry.value.empty())
+    text += " " + joined(split(entry.value, "\n"), "\n" + std::string(indent + 3, ' '));
+  text += "\n";
+  for (const Entry& one : entry.below) text += block_of(one, indent + 2);
+  return text;
 }
 
 std::string about(const Asked& asked) {
   if (!asked.unit.empty())
     return "Runs on this host. Fettle restarts the unit when the node fails.";
+  if (asked.auto_removed)
+    return "Runs on this host. It was started with --rm, so a crash leaves nothing to restart.";
   if (!asked.container.empty())
     return "Runs on this host. Fettle restarts the container when the node fails.";
   if (!asked.no_restart.empty()) return "No restart: " + asked.no_restart + ".";
@@ -39,11 +60,11 @@ std::string about(const Asked& asked) {
   return "No restart: that needs a member on the node's host, and `host` and `unit` here.";
 }
 
-std::string discover_yaml(const std::string& member, const Service& service) {
-  return choice(4, "Each replica is a node, also after `--scale`. Fettle restarts one that fails.",
-                "discover: {compose: " + list_of(service.discover) +
-                    ", port: " + std::to_string(service.nodes.front().address.port) +
-                    ", host: " + scalar(member) + "}");
+Entry discover_entry(const std::string& member, const Service& service) {
+  return {
+      "Each replica is a node, also after `--scale`. Fettle restarts one that fails.", "discover",
+      "{compose: " + list_of(service.discover) + ", port: " +
+          std::to_string(service.nodes.front().address.port) + ", host: " + scalar(member) + "}"};
 }
 
 /// What the spec takes for a node without `server`.
@@ -52,123 +73,66 @@ std::string default_server(const Service& service, const Node& node) {
   return to_string(core::Address{core::network_name_of(node.asked.container), node.address.port});
 }
 
-std::string nodes_yaml(const std::string& member, const Service& service) {
-  if (!service.discover.empty()) return discover_yaml(member, service);
-  std::string text = "    nodes:\n";
-  std::string said;
+std::vector<spec::edit::NewNode> describe_nodes(const std::string& member, const Service& service) {
+  std::vector<spec::edit::NewNode> nodes;
   const bool has_active = !std::ranges::all_of(service.nodes, &Node::backup);
   for (const Node& node : service.nodes) {
-    const std::string why = (node.backup ? "A `backup` server. " : "") + about(node.asked);
-    if (why != std::exchange(said, why)) text += choice(6, why);
-    text += "      - {name: " + scalar(node.name);
-    if (!node.follows) text += ", address: " + scalar(to_string(node.address));
-    if (!node.server.empty() && node.server != default_server(service, node))
-      text += ", server: " + scalar(node.server);
-    if (node.asked.local) text += ", host: " + scalar(member);
-    if (!node.asked.unit.empty()) text += ", unit: " + scalar(node.asked.unit);
-    if (!node.asked.container.empty()) text += ", container: " + scalar(node.asked.container);
-    if (node.follows) text += ", port: " + std::to_string(node.address.port);
-    if (node.backup && service.listen && has_active) text += ", role: standby";
-    text += "}\n";
+    nodes.push_back({.name = node.name,
+                     .address = node.address,
+                     .follows_container = node.follows,
+                     .server = node.server == default_server(service, node) ? "" : node.server,
+                     .host = node.asked.local ? member : "",
+                     .unit = node.asked.unit,
+                     .container = node.asked.container,
+                     .is_standby = node.backup && service.listen && has_active,
+                     .why = (node.backup ? "A `backup` server. " : "") + about(node.asked)});
   }
-  return text;
+  return nodes;
 }
 
-std::string generic_probes_yaml(const Service& service) {
-  if (service.identity.is_litellm) {
-    return choice(4, "LiteLLM's /health sends a request to each of its models, paid ones too.",
-                  std::string("probes: [{name: live, path: ") + kLiteLlmHealth + "}]");
-  }
-  std::string probes;
-  const std::string& health = service.identity.health_path;
-  if (health.empty()) {
-    probes += choice(6, "No health path responds, so only the port is checked.",
-                     "- {name: live, kind: tcp, start_period: 15m}");
-  } else if (service.identity.judges_work || health != Identity{}.health_path) {
-    probes += choice(6, "The health path that responded, and the time to load a model.",
-                     "- {name: live, kind: http, path: " + health + ", start_period: 15m}");
-  }
-  const auto has_short_list = [](const Node& node) {
-    constexpr std::size_t kListedMax = 32;  // an `http` probe reads 64 KiB
-    const std::size_t listed = node.asked.identity.listed_ids.size();
-    return listed > 0 && listed <= kListedMax;
-  };
-  if (std::ranges::all_of(service.nodes, has_short_list)) {
-    probes += choice(6,
-                     "Alerts if a node lists no model. Remove this if it lists none while it is "
-                     "idle. With `affects: down`, Fettle also restarts it.",
-                     "- {name: models, kind: http, path: /v1/models, json: {model: /data/0/id},\n"
-                     "         interval: 10s, timeout: 10s, affects: degraded}");
-  }
-  return probes.empty() ? "" : "    probes:\n" + probes;
-}
-
-std::string engine_yaml(const Service& service) {
+spec::edit::NewService describe(const std::string& member, const Service& service) {
   const Identity& is = service.identity;
-  std::string text =
-      choice(4, "Selects the probes. Chosen because " + is.evidence + ".", "engine: " + is.engine);
-  if (is.has_own_api) {
-    text += choice(4, "No `model`: the servers have an API of their own.");
-  } else if (is.engine == "generic") {
-    text +=
-        choice(4, "This profile asks the model nothing. To see hangs, add an `inference` probe.");
-  } else if (is.several_models) {
-    text += choice(4, "No `model`: the servers offer several models, or load them on demand.");
-  } else if (is.model.empty()) {
-    text += choice(4, "The servers named no common model. To check it, add `model: {id: NAME}`.");
-  } else {
-    text += choice(4, "From /v1/models. Another model is a fault, so edit this before you switch.",
-                   "model: {id: " + scalar(is.model) + "}");
-  }
-  if (is.engine == "generic") text += generic_probes_yaml(service);
-  if (is.engine == "generic" && is.judges_work) {
-    text += choice(4, "Restarts a node whose requests wait in vain, or keep failing.",
-                   "judge_by_work: true");
-  }
-  if (is.tls) text += choice(4, tls_advice(service.name, *is.tls), tls_line(service.name, *is.tls));
-  if (service.has_key) {
-    return text + choice(4, std::string("The probes send the key in ") + kKeyPath + ".",
-                         "auth: {type: bearer, secret: api_key}");
-  }
-  if (!is.needs_key) return text;
-  return text + choice(4, key_advice(service.name, is) + " Then uncomment the next line.",
-                       "# " + auth_line(service.name));
-}
-
-std::string traffic_yaml(const Service& service) {
+  spec::edit::NewService found{.name = service.name,
+                               .servers = traits_of(service.nodes),
+                               .evidence = is.evidence,
+                               .key_secret = service.has_key ? "api_key" : "",
+                               .model_may_change = service.in_place || is.model.empty(),
+                               .is_only_found = true};
+  if (service.discover.empty()) found.nodes = describe_nodes(member, service);
+  if (is.tls) found.tls = describe_tls(service.name, *is.tls);
   if (service.listen) {
-    const bool passes_all = service.in_place || (service.identity.has_own_api &&
-                                                 core::is_loopback(service.listen->host));
-    Words others;
-    for (const core::Address& other : service.also_listen) others.push_back(to_string(other));
-    return choice(4, "Fettle's gateway takes this service's requests here.",
-                  "traffic: {kind: gateway, listen: " + scalar(to_string(*service.listen)) +
-                      (others.empty() ? "" : ", also_listen: " + list_of(others)) +
-                      (service.paths.empty() ? "" : ", paths: " + list_of(service.paths)) +
-                      (passes_all ? ", transparent: true" : "") + ", keep_alive: true}");
+    found.gateway = {
+        .listen = {*service.listen}, .in_place = service.in_place, .paths = service.paths};
+    std::ranges::copy(service.also_listen, std::back_inserter(found.gateway->listen));
   }
-  if (service.socket.empty()) {
-    return choice(4, service.backends.empty() ? "No `traffic`: no backend has these servers."
-                                              : "No `traffic`: HAProxy has no admin socket.");
-  }
-  std::string text = choice(4, "Fettle takes a failed node out of traffic here.", "traffic:");
-  text += "      kind: haproxy\n      socket: " + scalar(service.socket) + "\n";
-  text += "      backend: " + list_of(service.backends) + "\n";
-  if (service.requests.empty()) {
-    return text + choice(6, "No `requests`: HAProxy does not send its request log to Fettle.");
-  }
-  return text + choice(6, "HAProxy reports each request here, so Fettle sees slow answers too.",
-                       "requests: " + scalar(service.requests));
+  return found;
 }
 
-std::string pool_yaml(const Balancer& balancer, const Pool& pool) {
-  if (pool.file.empty()) return choice(4, "No `traffic`: see what setup says to change.");
-  std::string text = choice(4, "Fettle takes a failed node out of traffic here.", "traffic:");
-  text += "      kind: " + balancer.kind + "\n      file: " + scalar(pool.file) + "\n";
-  for (const auto& [key, value] : pool.settings) {
-    text += "      " + key + ": " + scalar(value) + "\n";
+Entry haproxy_entry(const Service& service) {
+  if (service.socket.empty()) {
+    return {service.backends.empty() ? "No `traffic`: no backend has these servers."
+                                     : "No `traffic`: HAProxy has no admin socket."};
   }
-  return text;
+  Entry requests{"No `requests`: HAProxy does not send its request log to Fettle."};
+  if (!service.requests.empty()) {
+    requests = {"HAProxy reports each request here, so Fettle sees slow answers too.", "requests",
+                scalar(service.requests)};
+  }
+  return {.why = kSteersHere,
+          .key = "traffic",
+          .below = {{"", "kind", "haproxy"},
+                    {"", "socket", scalar(service.socket)},
+                    {"", "backend", list_of(service.backends)},
+                    requests}};
+}
+
+Entry pool_entry(const Balancer& balancer, const Pool& pool) {
+  if (pool.file.empty()) return {"No `traffic`: see what setup says to change."};
+  Entry traffic{.why = kSteersHere,
+                .key = "traffic",
+                .below = {{"", "kind", balancer.kind}, {"", "file", scalar(pool.file)}}};
+  for (const auto& [key, value] : pool.settings) traffic.below.push_back({"", key, scalar(value)});
+  return traffic;
 }
 
 std::string mode_yaml(const Plan& plan) {
@@ -183,14 +147,26 @@ std::string mode_yaml(const Plan& plan) {
 
 std::string service_yaml(const std::string& member, const Service& service, const Plan& plan) {
   const auto [balancer, pool] = pool_of(plan.balancers, service.name);
-  std::string why = service.backends.empty()
-                        ? "Servers with the same engine and model."
-                        : "The servers of HAProxy's backend " + few(service.backends) + ".";
-  if (service.listen) why = "Servers that can stand in for each other.";
-  if (pool != nullptr) why = "The servers of " + pool->name + " at " + balancer->title + ".";
-  return choice(2, why, "- name: " + scalar(service.name)) + engine_yaml(service) +
-         nodes_yaml(member, service) +
-         (pool != nullptr ? pool_yaml(*balancer, *pool) : traffic_yaml(service)) + mode_yaml(plan);
+  Entry item = spec::edit::build_service(describe(member, service));
+  item.why = service.backends.empty()
+                 ? "Servers with the same engine and model."
+                 : "The servers of HAProxy's backend " + few(service.backends) + ".";
+  if (service.listen) item.why = "Servers that can stand in for each other.";
+  if (service.in_place) item.why = "One server, at whose former address the gateway listens.";
+  if (pool != nullptr) item.why = "The servers of " + pool->name + " at " + balancer->title + ".";
+  auto nodes = std::ranges::find(item.below, "nodes", &Entry::key);
+  if (!service.discover.empty()) *nodes = discover_entry(member, service);
+  if (service.identity.needs_key && !service.has_key) {
+    item.below.insert(
+        nodes, {{key_advice(service.name, service.identity) + " Then uncomment the next line."},
+                {auth_line(service.name)}});
+  }
+  if (pool != nullptr) {
+    item.below.push_back(pool_entry(*balancer, *pool));
+  } else if (!service.listen) {
+    item.below.push_back(haproxy_entry(service));
+  }
+  return block_of(item, 2) + mode_yaml(plan);
 }
 
 std::string receiver_yaml(const Options& options) {

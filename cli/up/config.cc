@@ -11,6 +11,7 @@
 #include "core/model/playbook_traits.h"
 #include "core/model/unit_name.h"
 #include "core/paging/outbox.h"
+#include "spec/edit/new_service.h"
 #include "spec/member_file.h"
 #include "spec/parse.h"
 #include "spec/up_service.h"
@@ -68,23 +69,6 @@ Status agree_on_identity(Service& service) {
   return {};
 }
 
-/// The profile `generic` has no canary, and without one no stream is ever continued. A proxy gets
-/// none, because its requests may cost money.
-ordered_json probes_of(const setup::Identity& is) {
-  ordered_json probes = ordered_json::array();
-  if (is.engine != "generic") return probes;
-  probes.push_back({{"name", "live"}, {"kind", "tcp"}, {"start_period", "15m"}});
-  if (!is.health_path.empty()) probes[0].update({{"kind", "http"}, {"path", is.health_path}});
-  if (is.is_litellm || is.listed_model.empty()) return probes;
-  probes.push_back({{"name", "canary"},
-                    {"kind", "inference"},
-                    {"interval", "30s"},
-                    {"timeout", "1m"},
-                    {"fall", 2},
-                    {"rise", 1}});
-  return probes;
-}
-
 /// `inner`: a key below that one.
 bool file_has_key(const Settings& settings, const std::string& key, const std::string& inner = "") {
   if (!settings.file) return false;
@@ -99,51 +83,55 @@ bool file_has_key(const Settings& settings, const std::string& key, const std::s
       });
 }
 
-ordered_json service_document(const Service& service, bool is_alone, const Settings& settings) {
-  const setup::Identity& is = service.identity;
-  ordered_json document{{"name", service.name}, {"engine", is.engine}, {"builtin", "isolate"}};
-  // A command may serve another model after each start.
-  if (!is.model.empty() && settings.command.empty()) document["model"] = {{"id", is.model}};
-  if (const ordered_json probes = probes_of(is); !probes.empty()) document["probes"] = probes;
-  if (is.engine == "generic" && is.judges_work) document["judge_by_work"] = true;
-  if (is.engine == "llamacpp" && std::ranges::any_of(service.servers, &Server::sleeps))
-    document["probes"].push_back({{"name", "canary"}, {"sleeps", true}});
-  if (!settings.api_key.empty()) document["auth"] = {{"type", "bearer"}, {"secret", kKeySecret}};
-  if (service.servers.front().https) {
-    document["tls"] = {{"ca", settings.tls_ca.empty() ? kPublicCas : settings.tls_ca}};
-  }
-  for (const Server& server : service.servers) {
-    document["nodes"].push_back({{"name", server.name}, {"address", to_string(server.address)}});
-  }
-  if (!settings.command.empty()) document["name"] = settings.service();
-  if (!settings.command.empty() && !service.servers.front().is_foreign) {
-    document["builtin"] = "restart";
-    document["nodes"][0]["unit"] = core::kUpUnit;
-  }
-  // A playbook's step runs on its node's host.
-  for (std::size_t i = 0; i < service.servers.size(); ++i) {
-    const bool is_local = settings.file && core::is_loopback(service.servers[i].numeric.host);
-    if (is_local || !settings.command.empty()) document["nodes"][i]["host"] = kMemberName;
-  }
+/// Of the keys that the builder may write.
+std::set<std::string> keys_of_file(const Settings& settings) {
+  std::set<std::string> keys;
   for (const char* key : {"engine", "builtin", "auth", "tls", "judge_by_work"}) {
-    if (file_has_key(settings, key)) document.erase(key);
+    if (file_has_key(settings, key)) keys.insert(key);
   }
-  if (!settings.has_gateway) return document;
-  document["traffic"] = {{"kind", "gateway"}, {"listen", to_string(settings.listen)}};
-  if (settings.in_place) document["traffic"].update(settings.in_place->traffic());
-  if (is.has_own_api && is_alone && core::is_loopback(settings.listen.host) &&
-      !file_has_key(settings, "traffic", "transparent"))
-    document["traffic"]["transparent"] = true;
-  if (!settings.paths.name.empty() && !file_has_key(settings, "traffic", "keep_alive"))
-    document["traffic"]["keep_alive"] = true;
-  if (!settings.more_paths.empty()) document["traffic"]["paths"] = settings.more_paths;
-  return document;
+  for (const std::string key : {"transparent", "keep_alive"}) {
+    if (file_has_key(settings, "traffic", key)) keys.insert("traffic." + key);
+  }
+  return keys;
 }
 
-/// JSON is YAML, and needs no rules for quoting.
-std::string file_text(const ordered_json& document, const std::string& comments = "") {
-  return std::string(spec::kUpHeading) + comments +
-         document.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
+spec::edit::NewService describe(const Service& service, bool is_alone, const Settings& settings) {
+  const bool runs_it = !settings.command.empty();
+  spec::edit::NewService found{.name = runs_it ? settings.service() : service.name,
+                               .servers = setup::traits_of(service.identity),
+                               .key_secret = settings.api_key.empty() ? "" : kKeySecret,
+                               .model_may_change = runs_it,
+                               .is_editable = false,
+                               .given = keys_of_file(settings)};
+  found.servers.model = service.identity.model;
+  found.servers.sleeps = std::ranges::any_of(service.servers, &Server::sleeps);
+  for (const Server& server : service.servers) {
+    // A playbook's step runs on its node's host.
+    const bool is_local = runs_it || (settings.file && core::is_loopback(server.numeric.host));
+    found.nodes.push_back(
+        {.name = server.name,
+         .address = server.address,
+         .host = is_local ? kMemberName : "",
+         .unit = runs_it && !server.is_foreign ? std::string(core::kUpUnit) : ""});
+  }
+  if (service.servers.front().https)
+    found.tls = {.ca = settings.tls_ca.empty() ? kPublicCas : settings.tls_ca};
+  if (!settings.has_gateway) return found;
+  found.gateway = {
+      .listen = settings.in_place ? settings.in_place->listen : std::vector{settings.listen},
+      .in_place = settings.in_place.has_value(),
+      .is_shared = !is_alone,
+      .paths = settings.more_paths};
+  return found;
+}
+
+std::string service_line(const Service& service, bool is_alone, const Settings& settings) {
+  const spec::edit::NewService found = describe(service, is_alone, settings);
+  spec::edit::Entry item = spec::edit::build_service(found);
+  // Nobody can give these nodes a unit later, so the service must not ask for one.
+  if (found.nodes.front().unit.empty() && !found.given.contains("builtin"))
+    item.below.push_back({"", "builtin", "isolate"});
+  return "  - " + spec::edit::one_line(item) + "\n";
 }
 
 /// For spec::up_comments().
@@ -161,18 +149,18 @@ std::string comments_of(const std::vector<Service>& services, const Settings& se
 /// The generated file comes first.
 std::vector<core::SourceFile> spec_files(const std::vector<Service>& services,
                                          const Settings& settings) {
-  ordered_json document{{"version", 2}, {"services", ordered_json::array()}};
-  for (const Service& service : services) {
-    document["services"].push_back(service_document(service, services.size() == 1, settings));
-  }
+  std::string text =
+      std::string(spec::kUpHeading) + comments_of(services, settings) + "version: 2\n";
+  if (!services.empty()) text += "services:\n";
+  for (const Service& service : services)
+    text += service_line(service, services.size() == 1, settings);
   if (!settings.receiver_url.empty()) {
-    document["receivers"].push_back(
-        {{"name", "oncall"}, {"kind", settings.receiver_kind}, {"url_secret", kReceiverSecret}});
-    if (!file_has_key(settings, "route")) document["route"] = {{"receiver", "oncall"}};
+    text += "receivers: [{name: oncall, kind: " + setup::scalar(settings.receiver_kind) +
+            ", url_secret: " + kReceiverSecret + "}]\n";
+    if (!file_has_key(settings, "route")) text += "route: {receiver: oncall}\n";
   }
   // It takes in keys of the operator's file, whose mistakes must name that file.
-  std::vector<core::SourceFile> files{{settings.file ? settings.file->name : "the spec",
-                                       file_text(document, comments_of(services, settings))}};
+  std::vector<core::SourceFile> files{{settings.file ? settings.file->name : "the spec", text}};
   if (settings.file) files.push_back(*settings.file);
   return files;
 }
@@ -196,7 +184,7 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
     auto own =
         std::ranges::find_if(services, [&](const Service& one) { return belongs_to(one, server); });
     if (own == services.end()) {
-      const std::string wish = lower_case(last_part(group_of(server.identity)));
+      const std::string wish = spec::edit::usual_service_name(setup::traits_of(server.identity));
       own = services.insert(own, {.name = setup::unique_name(wish, names)});
     }
     own->servers.push_back(server);
@@ -302,7 +290,9 @@ std::string member_text(const Settings& settings, const core::Spec& spec) {
   if (settings.web_ui_has_tls()) {
     document["tls"] = {{"ca", paths.ca()}, {"cert", paths.certificate()}, {"key", paths.key()}};
   }
-  return file_text(document);
+  // JSON is YAML, and needs no rules for quoting.
+  return std::string(spec::kUpHeading) +
+         document.dump(2, ' ', false, ordered_json::error_handler_t::replace) + "\n";
 }
 
 Result<core::Spec> spec_of(const std::vector<Service>& services, const Settings& settings) {

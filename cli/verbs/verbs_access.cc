@@ -86,6 +86,11 @@ void add_joining(CLI::App& app, Chosen& chosen) {
   join->add_option("--service", own->service,
                    "the service for a server that fits several, or whose model is unknown")
       ->type_name("NAME");
+  join->add_option("--new-service", own->new_service,
+                   "with URLs: make these servers a service of their own, with this name")
+      ->type_name("NAME")
+      ->needs("url")
+      ->excludes("--service");
   join->add_option("--container-socket", own->container_socket, "the socket of Docker or Podman")
       ->type_name("PATH");
   join->add_option("--token", chosen.common.token,

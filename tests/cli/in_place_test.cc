@@ -79,10 +79,9 @@ TEST(InPlace, AnyOtherCommandMovesByThePlaceholder) {
   EXPECT_TRUE(plan_of("./serve {port}", "0.0.0.0:80")->warnings.back().contains("bypass"));
 }
 
-TEST(InPlace, ItGivesTheKeysOfTheSpecAndAWarning) {
+TEST(InPlace, ItGivesAllAddressesAndAWarning) {
   const InPlace plan = plan_of("llama-server --host 127.0.0.1,::1 --port 1").value();
-  EXPECT_EQ(plan.traffic().dump(),
-            R"({"listen":"127.0.0.1:1","transparent":true,"also_listen":["[::1]:1"]})");
+  EXPECT_EQ(plan.addresses(), (Words{"127.0.0.1:1", "[::1]:1"}));
   EXPECT_TRUE(plan.warnings.at(0).contains("checks by a client's address no longer work"));
 }
 

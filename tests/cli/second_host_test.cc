@@ -64,7 +64,7 @@ std::string spec_with(const std::string& old, const std::string& wanted) {
 
 HostOffer offer_of(std::uint16_t port, const std::string& model = "qwen") {
   return {.member = "gpu2",
-          .servers = {{{"10.0.0.2", port}, "vllm", model, "vllm.service"}},
+          .servers = {{{"10.0.0.2", port}, {"vllm", model}, "vllm.service"}},
           .gateway = true};
 }
 
@@ -101,7 +101,7 @@ TEST(JoiningHost, AnotherModelIsANewServiceAtAFreePort) {
   offer.servers[1].address.port = 8001;
   offer.servers[1].unit = "other.service";
   const core::ServiceSpec added = admitted(offer).spec.services.at(1);
-  EXPECT_EQ(added.model.id, offer.servers[0].model);
+  EXPECT_EQ(added.model.id, offer.servers[0].traits.model);
   EXPECT_EQ(added.nodes.size(), 2U);
   EXPECT_EQ(added.traffic.place, "0.0.0.0:8082");
   EXPECT_EQ(added.traffic.hosts, Words{"gpu2"});
@@ -130,10 +130,41 @@ TEST(JoiningHost, LeavesOutAServerWhoseModelWasNotCompared) {
     EXPECT_NE(admitted(offer, text).nodes.at(0).service, "chat");
   }
   HostOffer ollama = offer_of(11434, "");
-  ollama.servers[0].engine = "ollama";
+  ollama.servers[0].traits.engine = "ollama";
   EXPECT_EQ(
       admitted(ollama, spec_with("vllm\n    model: {id: qwen}", "ollama")).nodes.at(0).service,
       "chat");
+}
+
+TEST(JoiningHost, AServerWithItsOwnApiIsNoReplicaOfAChatEngine) {
+  HostOffer offer = offer_of(5000);
+  offer.servers[0].traits = {.health_path = "/ping", .has_own_api = true, .judges_work = true};
+  const auto admission = admitted(offer);
+  EXPECT_EQ(admission.nodes.at(0).service, "app");
+  EXPECT_TRUE(joined(admission.notes).contains("`traffic.paths`"));
+}
+
+TEST(JoiningHost, MakesTheNamedServiceOnceAndTakesNoNameThatIsInUse) {
+  HostOffer offer = offer_of(8000);
+  offer.new_service = "trial";
+  offer.servers.push_back(offer_of(8001).servers[0]);
+  offer.servers[1].unit = "other.service";
+  const auto first = admitted(offer);
+  EXPECT_EQ(first.spec.services.at(1).name, "trial");
+  EXPECT_EQ(first.spec.services.at(1).nodes.size(), 2U);
+  EXPECT_EQ(admitted(offer, first.files[0].text).files[0].text, first.files[0].text);
+  for (const char* name : {"chat", "a b", "fettle"}) {
+    offer.new_service = name;
+    EXPECT_FALSE(admit_host({{"s.yaml", kSpec}}, offer, {"gpu1"})) << name;
+  }
+}
+
+TEST(JoiningHost, ANewServiceWithTlsNamesTheFileForItsCa) {
+  HostOffer offer = offer_of(8443, "embedder");
+  offer.servers[0].tls = true;
+  const auto admission = admitted(offer);
+  EXPECT_EQ(admission.spec.services.at(1).access.tls.ca, "/etc/fettle/embedder-ca.pem");
+  EXPECT_TRUE(joined(admission.notes).contains("/etc/fettle/embedder-ca.pem"));
 }
 
 TEST(JoiningHost, ANewServiceGetsOnlyAnotherServicesKey) {

@@ -39,8 +39,9 @@ TEST(SetupGateway, IsProposedWhereNoLoadBalancerIsFound) {
   EXPECT_EQ(plan.gateway_addresses(), Words{"127.0.0.1:8081"});
   EXPECT_EQ(plan.files.size(), 2U);
   EXPECT_EQ(make_plan(site(), {.guided = true})->gateway_addresses(), Words{});
-  EXPECT_EQ(make_plan(host_with({"chat"}), {.no_gateway = true, .guided = true})->files.at(0).path,
-            kHaproxyPath);
+  EXPECT_EQ(make_plan(host_with({"chat"}), {})->files.at(0).path, kHaproxyPath);
+  EXPECT_FALSE(
+      make_plan(host_with({"chat"}), {.no_gateway = true, .guided = true})->services.at(0).listen);
 }
 
 TEST(SetupGateway, ListenIsSharedAndClientsGetAnAddressThatWorks) {

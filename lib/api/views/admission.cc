@@ -30,6 +30,17 @@ void add_secret_names(const core::Spec& spec, ordered_json& reply) {
   reply["engine_secrets"] = names;
 }
 
+/// A host of release 0.6.0 or older names only the engine and the model.
+core::ServerTraits traits_in(const ordered_json& server) {
+  return {.engine = server.value("engine", ""),
+          .model = server.value("model", ""),
+          .health_path = server.value("health_path", core::ServerTraits{}.health_path),
+          .has_short_model_list = server.value("has_short_model_list", false),
+          .has_own_api = server.value("has_own_api", false),
+          .is_proxy = server.value("is_proxy", false),
+          .judges_work = server.value("judges_work", false)};
+}
+
 }  // namespace
 
 Result<core::HostOffer> offer_in(const HostRequest& request) {
@@ -38,6 +49,7 @@ Result<core::HostOffer> offer_in(const HostRequest& request) {
   try {
     const ordered_json body = ordered_json::parse(request.offer);
     offer.service = body.value("service", "");
+    offer.new_service = body.value("new_service", "");
     offer.gateway = body.value("gateway", false);
     offer.ports_in_use = body.value("ports_in_use", std::set<std::uint16_t>());
     for (ordered_json& one : body.value("servers", std::vector<ordered_json>())) {
@@ -48,8 +60,7 @@ Result<core::HostOffer> offer_in(const HostRequest& request) {
         return fail(Code::Invalid, "a server needs an `address` as HOST:PORT, in at most 1 KiB");
       }
       offer.servers.push_back({.address = *address,
-                               .engine = one.value("engine", ""),
-                               .model = one.value("model", ""),
+                               .traits = traits_in(one),
                                .unit = one.value("unit", ""),
                                .container = one.value("container", ""),
                                .tls = one.value("tls", false),
@@ -107,8 +118,8 @@ std::string admission_text(const HostRequest& request, const std::string& voter,
     reply["nodes"].push_back({{"service", service},
                               {"name", name},
                               {"address", to_string(server.address)},
-                              {"engine", server.engine},
-                              {"model", server.model},
+                              {"engine", server.traits.engine},
+                              {"model", server.traits.model},
                               {"unit", server.unit},
                               {"container", server.container}});
   }

@@ -7,6 +7,7 @@
 #include "core/model/ports.h"
 #include "core/model/spec/gateway_watch.h"
 #include "spec/addresses.h"
+#include "spec/edit/new_service.h"
 #include "spec/engines.h"
 #include "spec/parse.h"
 
@@ -14,6 +15,7 @@ namespace fettle::spec::edit {
 namespace {
 
 constexpr std::uint16_t kFirstGatewayPort = 8080;
+constexpr std::string_view kOwnService = "fettle";  // of Fettle's own incidents
 
 bool has_gateway(const core::ServiceSpec& service) {
   return service.traffic.kind == core::kGatewayKind;
@@ -29,16 +31,18 @@ bool is_local_only(const std::string& host) { return core::is_loopback(host) || 
 std::optional<bool> has_same_model(const OfferedServer& server, const core::ServiceSpec& service) {
   if (server.same_model.contains(service.name)) return server.same_model.at(service.name);
   if (!service.model.id.empty()) {
-    return server.model.empty() ? std::nullopt : std::optional(server.model == service.model.id);
+    return server.traits.model.empty() ? std::nullopt
+                                       : std::optional(server.traits.model == service.model.id);
   }
   // These engines load the model that a request names, so their service has none to compare.
-  const bool on_demand = profile_of(server.engine).loads_on_demand;
-  return on_demand && server.engine == service.engine ? std::optional(true) : std::nullopt;
+  const bool on_demand = profile_of(server.traits.engine).loads_on_demand;
+  return on_demand && server.traits.engine == service.engine ? std::optional(true) : std::nullopt;
 }
 
 bool can_stand_in(const OfferedServer& server, const core::ServiceSpec& service) {
-  const bool engine =
-      server.engine.empty() || service.engine == "generic" || server.engine == service.engine;
+  const core::ServerTraits& is = server.traits;
+  const bool may_be_any = is.engine.empty() && !is.has_own_api;  // as one behind a key
+  const bool engine = may_be_any || service.engine == "generic" || is.engine == service.engine;
   return engine && has_same_model(server, service).value_or(true) &&
          server.tls == !service.access.tls.ca.empty();
 }
@@ -100,6 +104,7 @@ class Admitter {
       const auto known = std::ranges::find(service.nodes, server.address, &core::NodeSpec::address);
       if (known != service.nodes.end()) return complete(service, *known, server);
     }
+    if (!offer_.new_service.empty()) return place_in_new_service(server);
     std::vector<const core::ServiceSpec*> fitting;
     for (const core::ServiceSpec& service : services()) {
       if (can_stand_in(server, service)) fitting.push_back(&service);
@@ -109,13 +114,18 @@ class Admitter {
     };
     narrow([&](const core::ServiceSpec* one) { return one->name == offer_.service; });
     narrow([&](const core::ServiceSpec* one) {
-      return !server.model.empty() && one->model.id == server.model;
+      return !server.traits.model.empty() && one->model.id == server.traits.model;
     });
     const auto is_certain = [&](const core::ServiceSpec* one) {
       return one->name == offer_.service || has_same_model(server, *one).has_value();
     };
     narrow(is_certain);
-    if (fitting.empty()) return add_service(server);
+    if (fitting.empty()) {
+      const std::string name = free_service_name(server);
+      result_.notes.push_back(to_string(server.address) + " becomes the new service " + name +
+                              ", because no other has its engine and model.");
+      return add_service(name, server);
+    }
     const bool certain = is_certain(fitting.front());
     if (certain && fitting.size() == 1) return add_node(*fitting.front(), server);
     std::vector<std::string> names;
@@ -124,7 +134,21 @@ class Admitter {
     if (certain)
       return leave_out(server, "it fits " + few(names) + ". Choose with --service NAME.");
     return leave_out(server, "its model could not be compared with that of " + few(names) +
-                                 ". If it is the same, pass this server's URL and --service NAME.");
+                                 ". Pass this server's URL, with --service NAME if it is the same, "
+                                 "or else with --new-service NAME.");
+  }
+
+  /// That service exists already after the first of the offered servers.
+  Status place_in_new_service(const OfferedServer& server) {
+    const std::string& name = offer_.new_service;
+    const auto service = std::ranges::find(services(), name, &core::ServiceSpec::name);
+    if (service == services().end()) return add_service(name, server);
+    if (std::ranges::count(result_.nodes, name, &core::PlacedNode::service) == 0) {
+      return fail(Code::Invalid, "the spec has a service named " + name +
+                                     " already. Choose another name, or pass --service " + name);
+    }
+    if (can_stand_in(server, *service)) return add_node(*service, server);
+    return leave_out(server, "it has another engine or model than " + name + ".");
   }
 
   /// The spec has the server already, as a remote one or from an earlier run.
@@ -154,32 +178,42 @@ class Admitter {
                                    ". Add the server there, and its address to the spec.");
     }
     return append(result_.files, {"services", service.name}, "nodes",
-                  new_node(service.name, server));
+                  build_node(new_node(service.name, server)));
   }
 
-  Status add_service(const OfferedServer& server) {
-    if (server.tls) return leave_out(server, "no service fits it, and a new one needs `tls`.");
-    const std::string engine = server.engine.empty() ? "generic" : server.engine;
-    const std::string& model = server.model;
-    const std::string wish = model.empty() ? engine : model.substr(model.rfind('/') + 1);
-    const std::string name = free_name(lower_case(wish), [&](const std::string& one) {
-      return one == "fettle" || std::ranges::count(services(), one, &core::ServiceSpec::name) > 0;
+  std::string free_service_name(const OfferedServer& server) const {
+    return free_name(usual_service_name(server.traits), [&](const std::string& one) {
+      return one == kOwnService ||
+             std::ranges::count(services(), one, &core::ServiceSpec::name) > 0;
     });
-    std::string yaml = "{name: " + scalar(name) + ", engine: " + scalar(engine);
-    if (!model.empty()) yaml += ", model: {id: " + scalar(model) + "}";
+  }
+
+  /// Also notes what the operator must still do.
+  NewService describe(const std::string& name, const OfferedServer& server) {
+    NewService service{.name = name, .servers = server.traits, .nodes = {new_node(name, server)}};
     const auto has_its_key = [&](const core::ServiceSpec& one) {
       return one.access.auth.secret == server.secret;
     };
-    if (!server.secret.empty() && std::ranges::any_of(services(), has_its_key)) {
-      yaml += ", auth: {type: bearer, secret: " + scalar(server.secret) + "}";
+    if (std::ranges::any_of(services(), has_its_key)) service.key_secret = server.secret;
+    if (server.tls) {
+      service.tls = {.ca = "/etc/fettle/" + name + "-ca.pem"};
+      result_.notes.push_back(name + " speaks TLS. Copy the certificate of its CA to " +
+                              service.tls->ca + " on each host. Until then it is not probed.");
     }
-    if (const auto listen = spare_listener()) {
-      yaml += ", traffic: {kind: gateway, listen: " + scalar(to_string(*listen)) + ", hosts: [" +
-              host() + "]}";
+    const auto listen = spare_listener();
+    if (!listen) return service;
+    service.gateway = {.listen = {*listen}, .hosts = {offer_.member}};
+    if (server.traits.has_own_api && !core::is_loopback(listen->host)) {
+      result_.notes.push_back(
+          "The gateway of " + name +
+          " passes only known inference paths, since it is open to the network. "
+          "Add yours to the service's `traffic.paths`.");
     }
-    result_.notes.push_back(to_string(server.address) + " becomes the new service " + name +
-                            ", because no other has its engine and model.");
-    yaml += ", nodes: [" + new_node(name, server) + "]}";
+    return service;
+  }
+
+  Status add_service(const std::string& name, const OfferedServer& server) {
+    const std::string yaml = one_line(build_service(describe(name, server)));
     const bool listed = !services().empty();
     Files& files = result_.files;
     const auto has_services = [](const auto& one) { return has_key({one}, {}, "services"); };
@@ -207,7 +241,7 @@ class Admitter {
     return offer_.gateway && wanted ? std::optional(at) : std::nullopt;
   }
 
-  std::string new_node(const std::string& service, const OfferedServer& server) {
+  NewNode new_node(const std::string& service, const OfferedServer& server) {
     const std::string wish = offer_.member + "-" + std::to_string(server.address.port);
     const std::string name = free_name(wish, [&](const std::string& one) {
       return std::ranges::any_of(services(), [&](const core::ServiceSpec& other) {
@@ -215,9 +249,11 @@ class Admitter {
       });
     });
     result_.nodes.push_back({service, name, server});
-    const auto [key, value] = runner_of(server);
-    return "{name: " + scalar(name) + ", address: " + scalar(to_string(server.address)) +
-           ", host: " + host() + (value.empty() ? "" : ", " + key + ": " + scalar(value)) + "}";
+    return {.name = name,
+            .address = server.address,
+            .host = offer_.member,
+            .unit = server.container.empty() ? server.unit : "",
+            .container = server.container};
   }
 
   /// Empty: nothing speaks against it.
@@ -283,6 +319,12 @@ Result<Admission> admit_host(Files files, const HostOffer& offer,
   if (offer.servers.size() > kOfferedServersMax) {
     return fail(Code::Invalid,
                 "a host adds at most " + std::to_string(kOfferedServersMax) + " nodes at a time");
+  }
+  if (const std::string& name = offer.new_service;
+      name == kOwnService || (!name.empty() && !core::is_name(name))) {
+    return fail(
+        Code::Invalid,
+        "a service's name has at most 63 letters, digits, '.', '_' and '-', and is not `fettle`");
   }
   for (const OfferedServer& server : offer.servers) {
     if (!is_wildcard(server.address.host) && !core::is_loopback(server.address.host) &&

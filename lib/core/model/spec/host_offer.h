@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "core/model/model.h"
+#include "core/model/spec/server_traits.h"
 
 namespace fettle::core {
 
 struct OfferedServer {
-  Address address;     // at which other hosts reach it
-  std::string engine;  // empty: not known
-  std::string model;   // empty: not known, or several
+  Address address;  // at which other hosts reach it
+  ServerTraits traits;
   std::string unit;
   std::string container;
   bool tls = false;
@@ -26,7 +26,8 @@ struct OfferedServer {
 struct HostOffer {
   std::string member;
   std::vector<OfferedServer> servers;
-  std::string service;  // for a server that fits several, or whose model could not be compared
+  std::string service;      // for a server that fits several, or whose model could not be compared
+  std::string new_service;  // the servers become this service, whichever other they fit
   bool gateway = false;
   std::set<std::uint16_t> ports_in_use;  // on that host, other than by its gateway
 };
