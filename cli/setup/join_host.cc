@@ -231,9 +231,10 @@ class HostJoin {
     notes_ = found.notes;
     offer_ = {{"servers", ordered_json::array()},
               {"service", options_.service},
-              {"new_service", options_.new_service},
               {"gateway", !options_.no_gateway},
               {"ports_in_use", found.ports}};
+    // A voter of release 0.6.0 or older refuses this key.
+    if (!options_.new_service.empty()) offer_["new_service"] = options_.new_service;
     std::set<std::uint16_t> ports;
     Words silent;
     for (const auto& [at, name] : known) {
@@ -341,7 +342,7 @@ class HostJoin {
     return secrets_folder() + "/" + reply_.value("receiver_secret", "");
   }
 
-  /// An older voter ignores the wish, and no voter moves a node that the spec has already.
+  /// The voter moves no node that the spec has already.
   Status check_new_service() const {
     const auto is_in_it = [&](const ordered_json& node) {
       return node.at("service") == options_.new_service;
@@ -351,8 +352,7 @@ class HostJoin {
     return fail(Code::Conflict,
                 "Nothing was changed, because no server would become " +
                     ascii(options_.new_service) +
-                    ". Name one that other hosts can reach, and that is not in the spec yet. " +
-                    voter() + " must not run an older release than this host.");
+                    ". Name one that other hosts can reach, and that is not in the spec yet.");
   }
 
   Status check_receiver() const {
