@@ -1,6 +1,8 @@
 // fettle: the operator's command.
 #include <map>
 
+#include "cli/setup/unit/drop_in.h"
+#include "cli/setup/unit/exec_unit.h"
 #include "cli/verbs/verbs.h"
 
 namespace {
@@ -12,6 +14,8 @@ constexpr int kExitBadUsage = 2;
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 1 && argv[1] == cli::setup::kExecUnitVerb)
+    return cli::setup::exec_unit({argv + 2, argv + argc});
   CLI::App app("fettle: a watchdog and gateway for inference servers");
   cli::Chosen chosen;
   const std::map<std::string, cli::Format> formats{{"table", cli::Format::Table},

@@ -4,6 +4,7 @@ fettle_library(proposal
     engine_ports.cc haproxy.cc in_place.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc signs.cc words.cc yaml.cc
     compose/compose_plan.cc edit/compose_file.cc edit/connection.cc edit/splice.cc
     membership/config_edits.cc membership/model_match.cc
+    unit/drop_in.cc unit/engine_units.cc unit/start_watch.cc unit/unit_plan.cc unit/unit_text.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
@@ -11,4 +12,5 @@ fettle_library(setup
     compose/compose_setup.cc join_host.cc process_owner.cc steps.cc traefik_config.cc write.cc
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
+    unit/exec_unit.cc unit/find_units.cc unit/move_units.cc unit/restore_units.cc
   LINKS fettle_proposal fettle_cli)

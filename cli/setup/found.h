@@ -10,6 +10,7 @@
 #include "cli/setup/haproxy.h"
 #include "cli/setup/host_access.h"
 #include "cli/setup/listeners.h"
+#include "cli/setup/unit/engine_units.h"
 #include "core/model/ports.h"
 
 namespace fettle::cli::setup {
@@ -60,6 +61,7 @@ struct Options {
   /// False: a script with only the flags of 0.3.0, which gets the proposal of that release.
   bool guided = false;
   bool three_voters = false;
+  bool recommends = false;  // an operator at a terminal has named no way, so setup chooses one
 
   /// The option that named `gateway`, for messages.
   std::string listen_flag() const { return one_listener ? "--listen" : "--gateway"; }
@@ -107,6 +109,7 @@ struct Found {
   Containers containers;
   std::vector<Listener> listeners;
   std::string container_socket;  // for the member file; empty: the default finds the same
+  EngineUnits units;             // only with `in_place` or `recommends`
 };
 
 /// The first port from 8080 that is not in use.

@@ -147,6 +147,13 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan) {
       plan.notes.push_back(service.name + ": " + kOnlyKnownPaths);
     note_weights(found, service, plan);
     add_changes(service, options.address.empty() ? found.host_name : options.address, plan);
+  }
+  leave_balancers(plan);
+  return {};
+}
+
+void leave_balancers(Plan& plan) {
+  for (Service& service : plan.services) {
     service.backends.clear();
     service.socket.clear();
     for (Node& node : service.nodes) {
@@ -157,7 +164,6 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan) {
   plan.balancers.clear();
   plan.files.clear();
   plan.connection.reset();
-  return {};
 }
 
 void offer_gateway(Plan& plan) {

@@ -20,6 +20,9 @@ bool lacks_balancer(const Found& found, const Plan& plan);
 /// that would steer another load balancer, and says what to change there.
 Status use_gateway(const Found& found, const Options& options, Plan& plan);
 
+/// Takes back all that would steer another load balancer.
+void leave_balancers(Plan& plan);
+
 /// Without the flag: says what it would bring.
 void offer_gateway(Plan& plan);
 

@@ -18,6 +18,7 @@
 #include "cli/setup/process_owner.h"
 #include "cli/setup/running_haproxy.h"
 #include "cli/setup/services.h"
+#include "cli/setup/unit/find_units.h"
 #include "core/model/ip_range.h"
 #include "core/model/unit_name.h"
 #include "io/host/proc_files.h"
@@ -424,7 +425,10 @@ Result<Found> look(const Options& options) {
     for (const PublishedPort& port : container.ports) found.ports.insert(port.host.port);
   }
   if (!options.only_nodes) FETTLE_CHECK(find_balancers(options, processes, found));
-  FETTLE_CHECK(look_at_servers(options, found.listeners, found));
+  const bool may_move = options.in_place || options.recommends;
+  if (may_move) found.units = read_moved_units();
+  FETTLE_CHECK(look_at_servers(with_moved_engines(found, options), found.listeners, found));
+  if (may_move) add_engine_units(found);
   found.gpus = find_gpus();
   found.access = check_host_access();
   return found;

@@ -6,6 +6,7 @@
 #include "cli/setup/gateway.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/restart_advice.h"
+#include "cli/setup/unit/unit_plan.h"
 #include "cli/setup/yaml.h"
 #include "core/model/container_name.h"
 #include "core/model/line_pattern.h"
@@ -189,6 +190,10 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
         "FILE, --nginx-config FILE, --traefik-config FILE, --litellm-config FILE, --backend NAME "
         "or --node HOST:PORT.");
   }
+  if (options.in_place) {
+    take_addresses(found, plan);
+    return {};
+  }
   if (options.gateway) return use_gateway(found, options, plan);
   if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);
   offer_gateway(plan);
@@ -196,17 +201,35 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
   return {};
 }
 
+/// Absent: an engine cannot be moved, or `usual` has several that the gateway could join.
+std::optional<Plan> recommend_in_place(const Found& found, Options options, const Plan& usual) {
+  const auto is_single = [](const Service& service) { return service.nodes.size() == 1; };
+  if (!options.recommends || !std::ranges::all_of(usual.services, is_single)) return std::nullopt;
+  options.in_place = true;
+  options.gateway = "";
+  Plan plan{.container_socket = found.container_socket};
+  if (!take_services(found, options, plan) || plan.moves.empty()) return std::nullopt;
+  plan.notes.emplace_back(
+      "No load balancer was found, so Fettle's gateway takes the engine's address, and no client "
+      "changes. With --yes, pass --in-place for that. --gateway gives it a port of its own "
+      "instead, "
+      "without a restart, and --no-gateway leaves it out.");
+  return plan;
+}
+
 /// Sets `options.gateway` if the proposal has the gateway.
 Result<Plan> plan_services(const Found& found, Options& options, const OldMember& old) {
-  if (old && !options.no_gateway && options.gateway.value_or("").empty()) {
-    if (auto in_use = gateway_in_use(*old)) options.gateway = std::move(in_use);
-  }
+  const auto in_use = old ? gateway_in_use(*old) : std::nullopt;
+  if (options.in_place) options.gateway = "";
+  if (in_use && !options.no_gateway && options.gateway.value_or("").empty())
+    options.gateway = in_use;
   const Plan empty{.founds_group = !options.cluster.empty(),
                    .container_socket = found.container_socket};
   Plan plan = empty;
   FETTLE_CHECK(take_services(found, options, plan));
   const bool is_open = options.guided && !options.gateway && !options.no_gateway;
   if (is_open && (!old || options.replace) && lacks_balancer(found, plan)) {
+    if (auto in_place = recommend_in_place(found, options, plan)) return std::move(*in_place);
     options.gateway = "";
     plan = empty;
     FETTLE_CHECK(take_services(found, options, plan));
@@ -214,6 +237,10 @@ Result<Plan> plan_services(const Found& found, Options& options, const OldMember
         "No load balancer was found, so this proposal has Fettle's gateway. --no-gateway leaves it "
         "out." +
         std::string(options.invite.empty() ? " With --yes, pass --gateway to get it." : ""));
+  }
+  if (options.in_place && !in_use.value_or("").empty() && !has(plan.gateway_addresses(), *in_use)) {
+    plan.notes.push_back("The gateway will no longer listen at " + *in_use +
+                         ". Send its clients to " + few(plan.gateway_addresses()) + ".");
   }
   if (options.guided && plan.founds_group) open_nodes(found, options.address, plan);
   for (const auto& [address, asked] : found.servers) {
@@ -322,6 +349,11 @@ Status check_options(const Options& options) {
     return fail(Code::Invalid, "--no-gateway does not go with --gateway, --listen or URLs.");
   }
   if (options.gateway.value_or("").empty()) return {};
+  if (options.in_place) {
+    return fail(Code::Invalid,
+                "With --in-place the gateway takes each engine's own address. Leave " +
+                    options.listen_flag() + " out.");
+  }
   FETTLE_CHECK(spec::read_listen_option(options.listen_flag(), *options.gateway));
   return {};
 }

@@ -26,6 +26,8 @@ struct Plan {
   std::vector<Change> gateway_changes;  // that bring the traffic to Fettle's gateway
   std::string gateway_offer;            // empty: it is used, or there is no service
 
+  std::vector<UnitMove> moves;  // with --in-place, one for each service
+
   bool observes = false;  // each of `services` gets `mode: observe`
 
   /// The gateway's listeners.

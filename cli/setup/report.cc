@@ -86,6 +86,36 @@ ordered_json balancers_document(const Plan& plan) {
 
 bool is_shown(const File& file) { return !file.secret && !file.path.starts_with(kTlsFolder); }
 
+/// For showing a drop-in whose copy of the command comes from a private file.
+File without_command(const File& drop_in) {
+  File shown{drop_in.path, with_hidden_command(drop_in.text)};
+  if (drop_in.before)
+    shown.before = drop_in.changes() ? with_hidden_command(*drop_in.before) + "\n" : shown.text;
+  return shown;
+}
+
+/// With the drop-ins, which come first.
+std::vector<File> all_files(const Plan& plan) {
+  std::vector<File> files;
+  for (const UnitMove& one : plan.moves) {
+    files.push_back(one.drop_in);
+    if (one.drop_in.secret) files.back() = without_command(one.drop_in);
+  }
+  files.insert(files.end(), plan.files.begin(), plan.files.end());
+  return files;
+}
+
+ordered_json moves_document(const Plan& plan) {
+  ordered_json moves = ordered_json::array();
+  for (const UnitMove& one : plan.moves) {
+    moves.push_back({{"unit", one.unit},
+                     {"listen", InPlace{.listen = one.move.listen}.addresses()},
+                     {"engine", to_string(one.move.engine)},
+                     {"restarts", one.restarts}});
+  }
+  return moves;
+}
+
 const char* change_of(const File& file) {
   if (!file.before) return "create";
   if (!file.changes()) return "keep";
@@ -198,7 +228,7 @@ void print_found(const Found& found, const Plan& plan) {
 
 void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
   Words changes;
-  for (const File& file : plan.files) {
+  for (const File& file : all_files(plan)) {
     if (is_shown(file) && file.changes()) print_file(file);
     changes.push_back(change_of(file) + (" " + file.path));
   }
@@ -217,6 +247,10 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
 }
 
 void print_next_steps(const Plan& plan, bool invites) {
+  for (const UnitMove& one : plan.moves) {
+    std::printf("%s serves at %s, through the gateway. To undo that: fettle uninstall\n",
+                one.unit.c_str(), addresses_text(one.move.listen).c_str());
+  }
   std::printf("fettled is running. Next:\n");
   for (const Balancer& balancer : plan.balancers) {
     if (balancer.changes.empty() || plan.connection) continue;
@@ -247,7 +281,7 @@ void print_next_steps(const Plan& plan, bool invites) {
 
 ordered_json document_of(const Found& found, const Plan& plan, const std::vector<Death>& deaths) {
   ordered_json files = ordered_json::array();
-  for (const File& file : plan.files) {
+  for (const File& file : all_files(plan)) {
     files.push_back({{"path", file.path}, {"change", change_of(file)}, {"text", nullptr}});
     if (is_shown(file)) files.back()["text"] = file.text;
   }
@@ -270,6 +304,7 @@ ordered_json document_of(const Found& found, const Plan& plan, const std::vector
            {{"listen", plan.gateway_addresses()},
             {"changes", changes_document(plan.gateway_changes)},
             {"offer", plan.gateway_offer}}},
+          {"moves", moves_document(plan)},
           {"edits", edits_document(plan)},
           {"recreates_nginx", plan.connection && plan.connection->recreates},
           {"gpus", found.gpus},

@@ -14,6 +14,8 @@
 #include "cli/setup/named_servers.h"
 #include "cli/setup/report.h"
 #include "cli/setup/steps.h"
+#include "cli/setup/unit/find_units.h"
+#include "cli/setup/unit/move_units.h"
 #include "cli/setup/write.h"
 #include "io/loop/service.h"
 
@@ -54,6 +56,19 @@ Status complete_invitation(Options& options) {
   return {};
 }
 
+/// A host whose engines were moved stays that way, since their clients depend on the gateway.
+Status keep_in_place(Options& options) {
+  const Words moved = find_moved_units();
+  if (moved.empty()) return {};
+  if (options.no_gateway || !options.gateway.value_or("").empty()) {
+    return fail(Code::Conflict,
+                "The gateway has the address of " + few(moved) +
+                    ". To set this host up in another way, first run: fettle uninstall");
+  }
+  options.in_place = true;
+  return {};
+}
+
 Status carry_out(Common common, const Options& options, const Plan& plan, Words& written) {
   if (!plan.obstacle.empty()) return fail(Code::Conflict, "Nothing was written. " + plan.obstacle);
   common.socket = plan.member.listen_socket;
@@ -63,18 +78,27 @@ Status carry_out(Common common, const Options& options, const Plan& plan, Words&
   const bool gateway = proposed || (!options.invite.empty() && gateway_in_use(plan.member));
   const bool changes =
       plan.connection || std::ranges::any_of(plan.files, &File::changes) ||
+      std::ranges::any_of(plan.moves, &UnitMove::changes) ||
       (gateway && !run_system_program({"systemctl", "--quiet", "is-active", kGatewayUnit}));
   if (!changes && client.get_text("/readyz")) return {};
   if (!options.yes) {
-    const std::string what = plan.connection ? "Make these changes" : "Write these files";
+    const bool restarts = std::ranges::any_of(plan.moves, &UnitMove::restarts);
+    const std::string what = plan.connection ? "Make these changes"
+                             : restarts      ? "Write these files, restart the engine,"
+                                             : "Write these files";
     const std::string flags = plan.connection                ? "--yes --edit"
+                              : !plan.moves.empty()          ? "--yes --in-place"
                               : proposed && !options.gateway ? "--yes --gateway"
                                                              : "--yes";
     FETTLE_CHECK(ask_operator(common, what + " and start fettled?", flags));
   }
-  FETTLE_CHECK(write_plan(plan, options, written));
-  if (gateway) FETTLE_CHECK(start_gateway());
-  FETTLE_CHECK(start_service(common));
+  if (plan.moves.empty()) {
+    FETTLE_CHECK(write_plan(plan, options, written));
+    if (gateway) FETTLE_CHECK(start_gateway());
+    FETTLE_CHECK(start_service(common));
+  } else {
+    FETTLE_CHECK(move_units(common, options, plan, written));
+  }
   Words answering;
   for (const Service& service : plan.services) {
     for (const Node& node : service.nodes) {
@@ -95,6 +119,7 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
     FETTLE_CHECK(take_urls(named.urls, options));
   }
   if (!compose.folder.empty()) return set_up_compose(common, options, compose);
+  FETTLE_CHECK(keep_in_place(options));
   FETTLE_TRY(const Found found, look(options));
   FETTLE_TRY(Plan plan, make_plan(found, options));
   if (plan.founds_group) FETTLE_CHECK(add_certificates(plan));
@@ -143,6 +168,8 @@ int run(const Common& common, const Options& options, const NamedServers& named,
   Options meant = options;        // an operator who is asked sees the edits first
   meant.edit = options.edit || (!options.yes && common.format == Format::Table);
   meant.guided = options.guided || (!options.yes && common.format == Format::Table);
+  meant.recommends =
+      !options.yes && !options.guided && options.cluster.empty() && can_ask_operator(common);
   const Status done = set_up(common, meant, named, compose);
   std::fflush(stdout);
   return done ? 0 : say(done.error());

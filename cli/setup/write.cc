@@ -186,6 +186,17 @@ void check_data(Plan& plan) {
   }
 }
 
+Status put_file(const File& file, const std::optional<std::string>& text) {
+  const std::string folder = io::folder_of(file.path);
+  if (!text) {
+    if (unlink(file.path.c_str()) != 0) return io::system_error("remove " + file.path);
+    if (folder.starts_with(kUnitFolder)) rmdir(folder.c_str());
+    return {};
+  }
+  if (mkdir(folder.c_str(), kFolderMode) == 0) chmod(folder.c_str(), kFolderMode);  // any umask
+  return io::write_file_atomic(file.path, *text, file.secret ? kSecretMode : kPublicMode);
+}
+
 Status write_plan(const Plan& plan, const Options& options, Words& written) {
   for (const File& file : plan.files) {
     FETTLE_TRY(const auto now, read_if_there(file.path));

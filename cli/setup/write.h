@@ -17,4 +17,8 @@ void check_data(Plan& plan);
 /// It connects nginx first, so a failure there leaves Fettle's configuration as it was.
 Status write_plan(const Plan& plan, const Options& options, Words& written);
 
+/// Gives the file this text, and keeps no copy. Without a text, it removes the file, and a folder
+/// of drop-ins that is then empty.
+Status put_file(const File& file, const std::optional<std::string>& text);
+
 }  // namespace fettle::cli::setup

@@ -2,6 +2,7 @@
 #include "cli/client/tables.h"
 #include "cli/commands/requests.h"
 #include "cli/setup/running_haproxy.h"
+#include "cli/setup/unit/find_units.h"
 #include "cli/verbs/verbs.h"
 
 namespace fettle::cli {
@@ -97,7 +98,9 @@ void add_views(CLI::App& app, Chosen& chosen) {
   doctor->callback([&] {
     chosen.act = [&] {
       return cli::doctor(chosen.common, chosen.id, [&](nlohmann::ordered_json& checks) {
-        if (!adapt_checks_to_up(chosen.common.socket, checks)) setup::add_haproxy_checks(checks);
+        if (adapt_checks_to_up(chosen.common.socket, checks)) return;
+        setup::add_haproxy_checks(checks);
+        setup::add_unit_checks(checks);
       });
     };
   });

@@ -1,0 +1,108 @@
+#include "cli/setup/unit/drop_in.h"
+
+#include "base/text.h"
+#include "cli/setup/found.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+/// `$0` is Fettle's program, whose first call only shows that it runs. The arguments are the unit,
+/// the two of read_move(), and the copy of the command. systemd expands nothing in this script.
+constexpr std::string_view kStartScript =
+    R"('"$0" exec-unit && exec "$0" exec-unit "$@"; shift 3; exec "$@"')";
+
+std::optional<StartLine> own_start_line(const UnitFiles& unit) {
+  const UnitFiles own{.files = {{.text = unit.drop_in.value_or("")}}};
+  const auto line = start_line_of(own);
+  return line ? std::optional(StartLine{line->prefixes, line->command}) : std::nullopt;
+}
+
+}  // namespace
+
+std::string drop_in_path_of(const std::string& unit) {
+  return std::string(kUnitFolder) + unit + ".d/" + std::string(kMoveFileName);
+}
+
+std::string credential_for(std::string path) {
+  std::ranges::replace_if(
+      path, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
+  return "fettle" + path;
+}
+
+std::string addresses_text(const std::vector<core::Address>& addresses) {
+  return joined(InPlace{.listen = addresses}.addresses());
+}
+
+std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& move,
+                      const std::string& program) {
+  const std::string listen = addresses_text(move.listen);
+  Words lines{
+      std::string(kMoveHeading) + ". `fettle uninstall` removes it.",
+      "# The engine listens at " + to_string(move.engine) + ", and Fettle's gateway at " + listen +
+          ".",
+      "# Edit the unit as before: its own ExecStart= is read at each start. The copy below is only",
+      "# a fallback, and runs unchanged if Fettle's program is gone.",
+      "[Unit]",
+      std::string("After=") + kGatewayUnit,
+      "[Service]",
+      "ExecStart=",
+      "ExecStart=" + line.prefixes + "/bin/sh -c " + std::string(kStartScript) + " \\",
+      "  " + quoted_unit_word(program) + " %n " + to_string(move.engine) + " \"" + listen + "\" \\",
+      "  " + line.command};
+  const Words command = unit_words(line.command);
+  if (setting_of(unit, "SyslogIdentifier").empty() && !command.empty()) {  // it would be `sh`
+    lines.push_back("SyslogIdentifier=" +
+                    printable(command.front().substr(command.front().rfind('/') + 1)));
+  }
+  for (const UnitFile& file : unit.files) {
+    if (!file.is_private || file.path.find_first_of("%\\\n") != std::string::npos) continue;
+    lines.push_back("LoadCredential=" + credential_for(file.path) + ":" + file.path);
+    lines.push_back("SetCredential=" + credential_for(file.path) + ":#");  // if it is deleted
+  }
+  return joined(lines, "\n") + "\n";
+}
+
+std::string with_hidden_command(const std::string& text) {
+  Words lines = split(text, "\n");
+  for (std::string& line : lines) {
+    if (line.starts_with(' ') && !line.ends_with('\\'))
+      line = "  (the unit's command; only root can read this file)";
+  }
+  return joined(lines, "\n") + "\n";
+}
+
+std::optional<Move> read_move(const std::string& engine, const std::string& listen) {
+  std::vector<core::Address> all;
+  for (const std::string& word : split(engine + " " + listen, ", ")) {
+    const auto address = core::parse_address(word);
+    if (!address) return std::nullopt;
+    all.push_back(*address);
+  }
+  if (all.size() < 2) return std::nullopt;
+  return Move{all.front(), {all.begin() + 1, all.end()}};
+}
+
+std::optional<Move> move_of(const UnitFiles& unit) {
+  const Words words = unit_words(own_start_line(unit).value_or(StartLine{}).command);
+  const auto name = std::ranges::find(words, "%n");
+  return words.end() - name < 3 ? std::nullopt : read_move(name[1], name[2]);
+}
+
+bool outranks_owner(const UnitFiles& unit, const StartLine& owners) {
+  const std::string own = own_start_line(unit).value_or(StartLine{}).prefixes;
+  return std::ranges::any_of(std::string_view("+!"), [&](char prefix) {
+    return own.contains(prefix) && !owners.prefixes.contains(prefix);
+  });
+}
+
+void add_move_variables(const Move& move, Variables& variables) {
+  variables[kHostVariable] = move.engine.host;
+  variables[kPortVariable] = std::to_string(move.engine.port);
+}
+
+Result<InPlace> plan_unit_command(const InPlaceWish& wish, const InPlaceHost& host) {
+  if (is_container_client(wish.command)) return fail(Code::Invalid, "it runs a container");
+  return plan_in_place(wish, host);
+}
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,60 @@
+// The drop-in that moves a unit's engine to loopback, and the command that then starts the engine.
+// Pure.
+//
+// The drop-in's `ExecStart=` runs `fettle exec-unit`, which reads the owner's `ExecStart=` at each
+// start, moves it, and executes it. The drop-in also has a copy of that command. It is used if the
+// owner's cannot be read, and it runs unchanged if Fettle's program is gone.
+#pragma once
+
+#include "cli/setup/in_place.h"
+#include "cli/setup/unit/unit_text.h"
+
+namespace fettle::cli::setup {
+
+inline constexpr std::string_view kUnitFolder = "/etc/systemd/system/";
+/// It sorts after `override.conf`, which may reset `ExecStart=`.
+inline constexpr std::string_view kMoveFileName = "zz-fettle.conf";
+inline constexpr std::string_view kMoveHeading = "# Written by `fettle setup --in-place`";
+inline constexpr std::string_view kExecUnitVerb = "exec-unit";
+/// For a command that Fettle cannot move itself, such as a script.
+inline constexpr const char* kHostVariable = "FETTLE_HOST";
+inline constexpr const char* kPortVariable = "FETTLE_PORT";
+
+struct Move {
+  core::Address engine;
+  std::vector<core::Address> listen;  // the engine's former addresses, and at least one
+
+  bool operator==(const Move&) const = default;
+};
+
+std::string drop_in_path_of(const std::string& unit);
+
+/// The credential by which systemd passes a private unit file to the unit's user.
+std::string credential_for(std::string path);
+
+/// `program`: the absolute path of `fettle`.
+std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& move,
+                      const std::string& program);
+
+/// That text without the copy of the command, which may hold a secret.
+std::string with_hidden_command(const std::string& text);
+
+/// From two arguments of `fettle exec-unit`. Absent: they are not valid.
+std::optional<Move> read_move(const std::string& engine, const std::string& listen);
+
+/// What the unit's drop-in says. Absent: it has none, or a damaged one.
+std::optional<Move> move_of(const UnitFiles& unit);
+
+/// True if the drop-in runs the command with privileges that the owner's line no longer has.
+bool outranks_owner(const UnitFiles& unit, const StartLine& owners);
+
+/// Sets kHostVariable and kPortVariable.
+void add_move_variables(const Move& move, Variables& variables);
+
+/// As plan_in_place(), but it leaves alone what `docker run` passes to a container.
+Result<InPlace> plan_unit_command(const InPlaceWish& wish, const InPlaceHost& host);
+
+/// `a, b`, for messages.
+std::string addresses_text(const std::vector<core::Address>& addresses);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,177 @@
+#include "cli/setup/unit/engine_units.h"
+
+#include "base/text.h"
+#include "cli/setup/listeners.h"
+#include "spec/addresses.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+/// Invalid, as a clause: the unit has a setting with which the gateway cannot stand in for it.
+Status check_settings(const EngineUnit& unit) {
+  const auto property = [&](const char* name) {
+    return unit.properties.contains(name) ? unit.properties.at(name) : "";
+  };
+  const auto is_set = [&](const char* key) {
+    const std::string value = lower_case(setting_of(unit.files, key));
+    return !has({"", "no", "false", "off", "0"}, value) || !property(key).empty();
+  };
+  const auto refuse = [](const std::string& why) { return fail(Code::Invalid, why); };
+  if (property("Transient") == "yes" || !property("SourcePath").empty())
+    return refuse("it is transient or generated. Write it as a file in /etc/systemd/system");
+  if (!unit.problem.empty()) return refuse(unit.problem);
+  if (property("TriggeredBy").contains(".socket") || is_set("Sockets"))
+    return refuse("it has socket activation, so systemd holds its address. Use --gateway");
+  for (const char* key : {"IPAddressAllow", "IPAddressDeny", "IPIngressFilterPath", "NFTSet",
+                          "RestrictNetworkInterfaces", "PrivateNetwork", "NetworkNamespacePath"}) {
+    if (!is_set(key)) continue;
+    return refuse(std::string("the gateway would bypass its `") + key +
+                  "=`. Move that protection to a firewall, or use --gateway");
+  }
+  for (const char* key : {"SocketBindDeny", "RootDirectory", "RootImage"}) {
+    if (is_set(key))
+      return refuse(std::string("its `") + key + "=` would prevent the move. Use --gateway");
+  }
+  const auto lines = settings_of(unit.files, "ExecStart");
+  const std::string last = lines.empty() ? "" : lines.back().file->path;
+  if (last.ends_with(".conf") && last.substr(last.rfind('/') + 1) > kMoveFileName) {
+    return refuse(last + " sets `ExecStart=` after " + std::string(kMoveFileName) +
+                  ". Give that file an earlier name");
+  }
+  return {};
+}
+
+struct OwnersCommand {
+  StartLine line;
+  Words words;
+  InPlaceHost host;  // with the unit's variables and working directory
+};
+
+Result<OwnersCommand> owners_command(const UnitFiles& unit, const InPlaceHost& host) {
+  OwnersCommand command{.host = host};
+  FETTLE_TRY(command.line, start_line_of(unit));
+  command.host.environment = variables_of(unit, host.read_file);
+  FETTLE_TRY(command.words, expand_command(command.line, unit.name, command.host.environment));
+  std::string folder =
+      with_specifiers(setting_of(unit, "WorkingDirectory"), unit.name).value_or("");
+  if (folder.starts_with('-')) folder.erase(0, 1);
+  command.host.read_file = [folder, read = host.read_file](const std::string& path) {
+    return read(path.starts_with('/') ? path : folder + "/" + path);
+  };
+  return command;
+}
+
+/// The files among the command's words that are scripts, by path.
+std::map<std::string, std::string> scripts_of(const OwnersCommand& command) {
+  std::map<std::string, std::string> scripts;
+  for (const std::string& word : split(joined(command.words, " "), " ;&")) {
+    std::string text = command.host.read_file(word);
+    if (!text.empty() && (text.starts_with("#!") || word.ends_with(".sh") || word.ends_with(".py")))
+      scripts[word] = std::move(text);
+  }
+  return scripts;
+}
+
+bool reads_port_variable(const OwnersCommand& command) {
+  return command.line.command.contains(kPortVariable) ||
+         std::ranges::any_of(scripts_of(command), [](const auto& script) {
+           return script.second.contains(kPortVariable);
+         });
+}
+
+/// The defaults keep the engine at its address whenever Fettle does not start it.
+std::string edit_for(const OwnersCommand& command, const core::Address& now) {
+  const std::string port = std::to_string(now.port);
+  std::string place = "the `ExecStart=` of " + command.line.file->path;
+  std::string text = command.line.command;
+  bool in_script = false;
+  for (const auto& [path, script] : scripts_of(command)) {
+    const bool names_it = script.contains(port) || names_engine(script);
+    if (in_script || command.line.command.contains(port) || !names_it) continue;
+    std::tie(place, text, in_script) = std::tuple(path, script, true);
+  }
+  const bool is_ollama = engine_named_in(text) == "ollama" && !text.contains("docker ");
+  const std::string host = is_ollama && now.host == "::" ? "0.0.0.0" : now.host;
+  const auto read = [&](const std::string& name, const std::string& otherwise) {
+    if (place.ends_with(".py")) return "os.environ.get(\"" + name + "\", \"" + otherwise + "\")";
+    return "${" + name + (in_script ? ":-" + otherwise : "") + "}";
+  };
+  const std::string at_host = read(kHostVariable, host), at_port = read(kPortVariable, port);
+  std::string line = "--host " + at_host + " --port " + at_port;
+  if (is_ollama) line = "OLLAMA_HOST=" + at_host + ":" + at_port + " ollama serve";
+  if (text.contains("docker ") || text.contains("podman "))
+    line = "-p " + at_host + ":" + at_port + ":PORT_IN_THE_CONTAINER";
+  if (place.ends_with(".py")) line = "host=" + at_host + ", port=int(" + at_port + ")";
+  std::string edit = "In " + place + ", give the server its address like this:\n    " + line;
+  if (in_script) return edit + "\nThen run this command again.";
+  return edit + "\nAdd this line above it:\n    Environment=" + kHostVariable + "=" + host + " " +
+         kPortVariable + "=" + port +
+         "\nThen run `systemctl daemon-reload`, and this command again.";
+}
+
+/// Where the engine would listen without the drop-in.
+Result<std::vector<core::Address>> own_addresses(const EngineUnit& unit,
+                                                 const OwnersCommand& command, const Move& move) {
+  InPlaceWish wish{.command = command.words, .free_port = move.engine.port};
+  const auto stated = plan_unit_command(wish, command.host);
+  if (stated) return stated->listen;
+  wish.listen = move.listen.front();  // the command may rely on the engine's default port
+  const auto moved = plan_unit_command(wish, command.host);
+  const bool may_be_only_ipv6 = !unit.is_moved && wish.listen->host == "::";
+  if ((moved && !may_be_only_ipv6) || reads_port_variable(command)) return move.listen;
+  if (moved) return fail(Code::Invalid, "it may take only IPv6 at `::`. Name 0.0.0.0 as its host.");
+  return fail(Code::Invalid, "Fettle cannot set the address in its command. " +
+                                 edit_for(command, move.listen.front()));
+}
+
+}  // namespace
+
+Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
+                           std::uint16_t engine_port) {
+  const std::string& name = unit.files.name;
+  const auto refuse = [&](const std::string& why) {
+    return fail(Code::Invalid, name + " cannot be moved: " + why + (why.ends_with('.') ? "" : "."));
+  };
+  if (const Status fits = check_settings(unit); !fits) return refuse(fits.error().what);
+  const auto command = owners_command(unit.files, all.host);
+  if (!command) return refuse(command.error().what);
+  if (unit.listening.empty()) return refuse("setup does not see where it listens");
+  Move move = move_of(unit.files).value_or(Move{.engine = {"127.0.0.1", engine_port}});
+  move.listen = unit.listening;
+  const auto own = own_addresses(unit, *command, move);
+  if (!own) return refuse(own.error().what);
+  const auto is_open = [](const core::Address& at) { return spec::is_wildcard(at.host); };
+  if (!unit.is_moved && (own->front().port != move.listen.front().port ||
+                         is_open(own->front()) != is_open(move.listen.front()))) {
+    return refuse("it listens at " + addresses_text(move.listen) + ", but its files say " +
+                  addresses_text(*own) + ". Run `systemctl daemon-reload`, and restart it");
+  }
+  move.listen = *own;
+  return UnitMove{
+      .unit = name,
+      .move = move,
+      .drop_in = {drop_in_path_of(name), move_text(unit.files, command->line, move, all.program),
+                  command->line.file->is_private, unit.files.drop_in},
+      .restarts = !unit.is_moved};
+}
+
+Words changes_since_move(const EngineUnit& unit, const EngineUnits& all) {
+  const std::string& name = unit.files.name;
+  const auto before = move_of(unit.files);
+  if (!before) return {drop_in_path_of(name) + " is damaged. Run: sudo fettle uninstall"};
+  EngineUnit moved = unit;
+  moved.listening = before->listen;
+  moved.is_moved = true;
+  const auto now = plan_move(moved, all, 0);
+  if (!now) return {joined(split(now.error().what, " \n"), " ")};
+  if (now->move.listen != before->listen) {
+    return {name + " now names the address " + addresses_text(now->move.listen) +
+            ", but the gateway listens for it at " + addresses_text(before->listen) +
+            ". To follow it, repeat `fettle setup --in-place` with --replace."};
+  }
+  if (!now->drop_in.changes()) return {};
+  return {name + " was edited, so the fallback command in " + now->drop_in.path +
+          " is outdated. To renew it, repeat `fettle setup --in-place`."};
+}
+
+}  // namespace fettle::cli::setup

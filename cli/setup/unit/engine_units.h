@@ -1,0 +1,45 @@
+// What setup knows of the system units that run engines, and what `--in-place` would do to each.
+// Pure.
+#pragma once
+
+#include "cli/setup/balancer.h"
+#include "cli/setup/unit/drop_in.h"
+
+namespace fettle::cli::setup {
+
+struct EngineUnit {
+  UnitFiles files;
+  std::string problem;                   // with its files, as a clause; empty: none
+  Variables properties;                  // of `systemctl show`
+  std::vector<core::Address> listening;  // where its engine is now, or the gateway for it
+  bool is_moved = false;                 // the engine responds where the drop-in puts it
+};
+
+struct EngineUnits {
+  std::map<std::string, EngineUnit> by_name;
+  std::string program;  // the absolute path of `fettle`
+  InPlaceHost host;     // it runs no program, since a unit's user may own that
+};
+
+struct UnitMove {
+  std::string unit;
+  Move move;
+  File drop_in;
+  bool restarts = false;
+
+  bool changes() const { return restarts || drop_in.changes(); }
+};
+
+/// For `systemctl show`.
+inline constexpr const char* kUnitProperties =
+    "FragmentPath,TriggeredBy,Transient,SourcePath,Slice,IPAddressDeny";
+
+/// `engine_port` is used if the unit has no drop-in yet. Invalid: whole sentences, perhaps followed
+/// by the lines to edit.
+Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
+                           std::uint16_t engine_port);
+
+/// How a unit with a drop-in has changed since that was written, in sentences.
+Words changes_since_move(const EngineUnit& unit, const EngineUnits& all);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,166 @@
+#include "cli/setup/unit/move_units.h"
+
+#include <unistd.h>
+
+#include <csignal>
+#include <thread>
+
+#include "cli/commands/service.h"
+#include "cli/setup/ask.h"
+#include "cli/setup/steps.h"
+#include "cli/setup/unit/find_units.h"
+#include "cli/setup/unit/start_watch.h"
+#include "cli/setup/write.h"
+#include "io/loop/files.h"
+#include "io/loop/timer.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+constexpr auto kUnitPollEvery = std::chrono::milliseconds(200);
+constexpr std::array kInterruptions{SIGINT, SIGTERM, SIGHUP};
+
+volatile std::sig_atomic_t move_interrupted = 0;  // NOLINT(*-non-const-global-variables)
+
+Status pause_unless_interrupted() {
+  std::this_thread::sleep_for(kUnitPollEvery);
+  return move_interrupted == 0 ? Status{} : fail(Code::Cancelled, "Setup was interrupted.");
+}
+
+Status systemctl(Words arguments) {
+  arguments.insert(arguments.begin(), "systemctl");
+  FETTLE_CHECK(run_system_program(std::move(arguments)));
+  return {};
+}
+
+/// Returns the ID of the new start, once the old process has ended and its address is free. A
+/// restart, unlike a stop and a start, also brings back the units that require this one.
+Result<std::string> restart_unit(const std::string& unit) {
+  constexpr core::Duration kStopsWithin = std::chrono::minutes(10);
+  const std::string before = show_unit(unit, "InvocationID")["InvocationID"];
+  FETTLE_CHECK(systemctl({"restart", "--no-block", "--", unit}));
+  for (const core::Time latest = io::Loop::now() + kStopsWithin; io::Loop::now() < latest;) {
+    Variables now = show_unit(unit, "InvocationID,Job");
+    const bool is_new = !has({"", before}, now["InvocationID"]);
+    if (is_new || (now.contains("Job") && now["Job"].empty())) return now["InvocationID"];
+    FETTLE_CHECK(pause_unless_interrupted());
+  }
+  return fail(Code::Timeout, unit + " did not stop within " + core::to_string(kStopsWithin) + ".");
+}
+
+/// The gateway holds a request until the engine is in traffic, so the engine is asked first.
+bool serves_in_place(const Move& move, const Options& options) {
+  return std::ranges::all_of(std::array{move.engine, move.listen.front()}, [&](const auto& at) {
+    const Identity is = ask_servers({{at, {}}}, options.api_key).at(at).identity;
+    return is.answers && !is.starting;
+  });
+}
+
+Status await_unit(const UnitMove& one, const std::string& invocation, const Options& options) {
+  std::fprintf(stderr, "Waiting until %s serves. Ctrl-C undoes the setup.\n", one.unit.c_str());
+  StartWatch watch(invocation, io::Loop::now());
+  for (;;) {
+    Variables now = show_unit(one.unit, kStartProperties);
+    if (now["ActiveState"] == "active" && serves_in_place(one.move, options)) return {};
+    if (const Status goes_on = watch.update(now, io::Loop::now()); !goes_on) {
+      return fail(Code::Io, one.unit + " does not serve at " + to_string(one.move.engine) +
+                                " behind the gateway: " + goes_on.error().what +
+                                ". See: journalctl -u " + shell_word(one.unit));
+    }
+    FETTLE_CHECK(pause_unless_interrupted());
+  }
+}
+
+/// One attempt, and what is needed to take it back.
+class Relocation {
+ public:
+  explicit Relocation(const Plan& plan)
+      : plan_(plan), had_data_(access((plan.member.data_dir + "/group.db").c_str(), F_OK) == 0) {
+    for (const char* service : {"fettled.service", kGatewayUnit})
+      services_[service] = show_unit(service, "ActiveState,UnitFileState");
+  }
+
+  /// The gateway starts while the engines load, so it holds their clients' requests, and an
+  /// `ExecStartPost=` that polls the former address gets its response.
+  Status run(const Common& common, const Options& options, Words& written) {
+    FETTLE_CHECK(write_plan(plan_, options, written));
+    for (const UnitMove& one : plan_.moves) {
+      if (!one.drop_in.changes()) continue;
+      FETTLE_CHECK(put_file(one.drop_in, one.drop_in.text));
+      written.push_back(one.drop_in.path);
+    }
+    FETTLE_CHECK(systemctl({"daemon-reload"}));
+    FETTLE_CHECK(systemctl({"stop", "fettled"}));  // it would take the restarts for faults
+    FETTLE_CHECK(start_gateway());
+    for (const UnitMove& one : plan_.moves) {
+      if (!one.restarts) continue;
+      std::string& invocation = restarted_[one.unit];
+      FETTLE_TRY(invocation, restart_unit(one.unit));
+    }
+    FETTLE_CHECK(start_service(common));
+    for (const UnitMove& one : plan_.moves) {
+      if (one.restarts) FETTLE_CHECK(await_unit(one, restarted_.at(one.unit), options));
+    }
+    return {};
+  }
+
+  /// Goes on after a failed step. Returns the errors.
+  Words take_back(const Words& written) {
+    Words errors;
+    const auto step = [&](const Status& done) {
+      if (!done) errors.push_back(done.error().what);
+    };
+    step(systemctl({"stop", "fettled"}));
+    step(systemctl({"stop", kGatewayUnit}));
+    std::vector<File> files = plan_.files;
+    for (const UnitMove& one : plan_.moves) files.push_back(one.drop_in);
+    for (const File& file : files) {
+      if (has(written, file.path)) step(put_file(file, file.before));
+    }
+    forget_addresses();
+    step(systemctl({"daemon-reload"}));
+    for (const auto& [unit, invocation] : restarted_) {
+      step(systemctl({"reset-failed", "--", unit}));  // its failed starts count against a limit
+      step(systemctl({"restart", "--no-block", "--", unit}));
+    }
+    for (auto& [service, was] : services_) {
+      if (was["UnitFileState"] == "disabled") step(systemctl({"--quiet", "disable", service}));
+      if (was["ActiveState"] == "active") step(systemctl({"start", service}));
+    }
+    return errors;
+  }
+
+ private:
+  /// The gateway would listen by its saved list, and a first daemon's data would block a new setup.
+  void forget_addresses() const {
+    Words paths = io::glob("/var/lib/fettle-gateway/*");
+    for (const std::string& path : had_data_ ? Words{} : io::glob(plan_.member.data_dir + "/*.db*"))
+      paths.push_back(path);
+    for (const std::string& path : paths) unlink(path.c_str());
+  }
+
+  const Plan& plan_;
+  bool had_data_;
+  std::map<std::string, Variables> services_;     // Fettle's own, as they were
+  std::map<std::string, std::string> restarted_;  // the ID of each unit's new start
+};
+
+}  // namespace
+
+Status move_units(const Common& common, const Options& options, const Plan& plan, Words& written) {
+  for (const int signal : kInterruptions) std::signal(signal, [](int) { move_interrupted = 1; });
+  Relocation relocation(plan);
+  Status done = relocation.run(common, options, written);
+  if (!done) {
+    const Words errors = relocation.take_back(written);
+    written.clear();
+    done.error().what +=
+        errors.empty()
+            ? "\nSetup has undone its changes. The engine starts at its own address again."
+            : "\nSetup could not undo everything. Run `fettle uninstall`.\n" + joined(errors, "\n");
+  }
+  for (const int signal : kInterruptions) std::signal(signal, SIG_DFL);
+  return done;
+}
+
+}  // namespace fettle::cli::setup

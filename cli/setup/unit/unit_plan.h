@@ -1,0 +1,13 @@
+// The part of a proposal that `--in-place` adds: the gateway takes each engine's address, and a
+// drop-in moves the engine. Pure.
+#pragma once
+
+#include "cli/setup/plan.h"
+
+namespace fettle::cli::setup {
+
+/// After the services were chosen. Fills `plan.moves`, or `plan.obstacle` if any engine cannot be
+/// moved.
+void take_addresses(const Found& found, Plan& plan);
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,266 @@
+#include "cli/setup/unit/unit_text.h"
+
+#include <charconv>
+
+#include "base/text.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+constexpr std::string_view kUnitBlanks = " \t\r\n";
+
+std::string without_blanks(std::string_view text) {
+  const std::size_t first = text.find_first_not_of(kUnitBlanks);
+  if (first == std::string_view::npos) return "";
+  return std::string(text.substr(first, text.find_last_not_of(kUnitBlanks) + 1 - first));
+}
+
+/// Without comments. A line that ends in a backslash is joined with the next by `joint`.
+Words logical_lines(std::string_view text, std::string_view joint) {
+  Words lines(1);
+  while (!text.empty()) {
+    std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (without_blanks(line).find_first_of("#;") == 0) continue;
+    const std::size_t backslashes = line.size() - (line.find_last_not_of('\\') + 1);
+    if (backslashes % 2 == 1) {
+      lines.back().append(line.substr(0, line.size() - 1)).append(joint);
+    } else {
+      lines.back() += line;
+      lines.emplace_back();
+    }
+  }
+  return lines;
+}
+
+/// The key is empty for a line without `=`.
+std::pair<std::string, std::string> assignment_in(std::string_view line) {
+  const std::size_t equals = line.find('=');
+  if (equals == std::string_view::npos) return {};
+  return {without_blanks(line.substr(0, equals)), without_blanks(line.substr(equals + 1))};
+}
+
+/// Takes what follows a backslash from `rest`. An unknown escape stays as it is written.
+std::string take_c_escape(std::string_view& rest) {
+  constexpr std::string_view kLetters = "abfnrtvs\\\"'", kMeanings = "\a\b\f\n\r\t\v \\\"'";
+  constexpr std::size_t kNumberSize = 3;  // `x41` or `101`
+  const bool is_hex = rest.starts_with('x');
+  if (rest.size() >= kNumberSize) {
+    unsigned char byte = 0;
+    const char* end = rest.data() + kNumberSize;
+    const auto read = std::from_chars(rest.data() + (is_hex ? 1 : 0), end, byte, is_hex ? 16 : 8);
+    if (read.ptr == end && byte != 0) {
+      rest.remove_prefix(kNumberSize);
+      return {static_cast<char>(byte)};
+    }
+  }
+  const char letter = rest.front();
+  rest.remove_prefix(1);
+  if (kLetters.contains(letter)) return {kMeanings[kLetters.find(letter)]};
+  return {'\\', letter};
+}
+
+/// Without `c_escapes`, a backslash only protects the next character.
+Words split_unquoted(std::string_view rest, bool c_escapes) {
+  Words words;
+  bool in_word = false;
+  char quote = 0;
+  while (!rest.empty()) {
+    const char c = rest.front();
+    rest.remove_prefix(1);
+    const bool separates = quote == 0 && kUnitBlanks.contains(c);
+    if (!separates && !in_word) words.emplace_back();
+    in_word = !separates;
+    if (separates) continue;
+    if (c == '\\' && !rest.empty() && c_escapes) {
+      words.back() += take_c_escape(rest);
+    } else if (c == '\\' && !rest.empty()) {
+      words.back() += rest.front();
+      rest.remove_prefix(1);
+    } else if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
+      quote = quote == 0 ? c : '\0';
+    } else {
+      words.back() += c;
+    }
+  }
+  return words;
+}
+
+std::string unescaped_name(std::string name) {
+  std::ranges::replace(name, '-', '/');
+  return joined(unit_words(name), "");
+}
+
+/// For the system's manager. `%h` and `%u` are root's, whatever `User=` says.
+std::map<char, std::string> specifiers_of(const std::string& unit) {
+  const std::string stem = unit.substr(0, unit.rfind('.'));
+  const std::string prefix = stem.substr(0, stem.find('@'));
+  const std::string instance = stem.substr(std::min(prefix.size() + 1, stem.size()));
+  const std::string last = prefix.substr(prefix.rfind('-') + 1);
+  return {{'%', "%"},
+          {'n', unit},
+          {'N', stem},
+          {'p', prefix},
+          {'P', unescaped_name(prefix)},
+          {'i', instance},
+          {'I', unescaped_name(instance)},
+          {'j', last},
+          {'J', unescaped_name(last)},
+          {'f', "/" + unescaped_name(instance.empty() ? prefix : instance)},
+          {'d', "/run/credentials/" + unit},
+          {'h', "/root"},
+          {'u', "root"},
+          {'g', "root"},
+          {'U', "0"},
+          {'G', "0"},
+          {'t', "/run"},
+          {'T', "/tmp"},
+          {'V', "/var/tmp"},
+          {'E', "/etc"},
+          {'S', "/var/lib"},
+          {'C', "/var/cache"},
+          {'L', "/var/log"}};
+}
+
+std::string variable_in(const Variables& variables, const std::string& name) {
+  return variables.contains(name) ? variables.at(name) : "";
+}
+
+/// Replaces `${NAME}` and `$$`. systemd leaves `${NAME:-default}` to a shell.
+std::string with_variables(std::string_view word, const Variables& variables) {
+  std::string text;
+  while (!word.empty()) {
+    const std::size_t end = word.find_first_of(":}");
+    if (word.starts_with("${") && end != std::string_view::npos && word[end] == '}') {
+      text += variable_in(variables, std::string(word.substr(2, end - 2)));
+      word.remove_prefix(end + 1);
+    } else {
+      text += word.front();
+      word.remove_prefix(word.starts_with("$$") ? 2 : 1);
+    }
+  }
+  return text;
+}
+
+}  // namespace
+
+std::vector<UnitSetting> settings_of(const UnitFiles& unit, std::string_view key) {
+  std::vector<UnitSetting> settings;
+  for (const UnitFile& file : unit.files) {
+    std::string section;
+    for (const std::string& line : logical_lines(file.text, " ")) {
+      if (without_blanks(line).starts_with('[')) section = without_blanks(line);
+      auto [name, value] = assignment_in(line);
+      if (section != "[Service]" || name != key) continue;
+      if (value.empty()) {
+        settings.clear();
+      } else {
+        settings.push_back({std::move(value), &file});
+      }
+    }
+  }
+  return settings;
+}
+
+std::string setting_of(const UnitFiles& unit, std::string_view key) {
+  const std::vector<UnitSetting> settings = settings_of(unit, key);
+  return settings.empty() ? "" : settings.back().value;
+}
+
+std::string template_of(const std::string& unit) {
+  return unit.contains('@') ? unit.substr(0, unit.find('@')) + "@.service" : unit;
+}
+
+Words drop_in_folders_of(const std::string& unit) {
+  Words folders{unit + ".d"};
+  if (unit.contains('@')) folders.push_back(template_of(unit) + ".d");
+  const std::string prefix = unit.substr(0, unit.find('@'));
+  for (std::size_t size = prefix.size(); size > 1; --size) {
+    if (prefix[size - 1] == '-') folders.push_back(prefix.substr(0, size) + ".service.d");
+  }
+  return folders;
+}
+
+Words unit_words(std::string_view text) { return split_unquoted(text, true); }
+
+std::string quoted_unit_word(const std::string& text) {
+  if (shell_word(text) == text && !text.contains('%')) return text;
+  std::string quoted = "\"";
+  for (const char c : printable(text)) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted.append(c == '$' || c == '%' ? 2 : 1, c);
+  }
+  return quoted + '"';
+}
+
+Result<std::string> with_specifiers(std::string_view text, const std::string& unit) {
+  const std::map<char, std::string> known = specifiers_of(unit);
+  std::string result;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char next = i + 1 < text.size() && text[i] == '%' ? text[i + 1] : '\0';
+    if (known.contains(next)) {
+      result += known.at(text[++i]);
+    } else if (std::isalnum(static_cast<unsigned char>(next)) != 0) {
+      return fail(Code::Invalid, std::string("Fettle does not know the specifier %") + next +
+                                     " in its `ExecStart=`. Write the value there");
+    } else {
+      result += text[i];
+    }
+  }
+  return result;
+}
+
+Result<StartLine> start_line_of(const UnitFiles& unit) {
+  const std::vector<UnitSetting> lines = settings_of(unit, "ExecStart");
+  if (lines.size() != 1) return fail(Code::Invalid, "it needs exactly one `ExecStart=`");
+  std::string command = lines.front().value;
+  const std::size_t first = command.find_first_of("\"'") == 0 ? 1 : 0;
+  const std::string prefixes =
+      command.substr(first, command.find_first_not_of("-+!:@|", first) - first);
+  if (prefixes.find_first_of("@|") != std::string::npos)
+    return fail(Code::Invalid, "its `ExecStart=` has the prefix `@` or `|`. Remove that prefix");
+  return StartLine{prefixes, command.erase(first, prefixes.size()), lines.front().file};
+}
+
+Result<Words> expand_command(const StartLine& line, const std::string& unit,
+                             const Variables& variables) {
+  Words command;
+  for (const std::string& written : unit_words(line.command)) {
+    FETTLE_TRY(const std::string word, with_specifiers(written == "\\;" ? ";" : written, unit));
+    if (command.empty() || line.prefixes.contains(':')) {
+      command.push_back(word);
+    } else if (word.starts_with('$') && word.find_first_of("{$", 1) != 1) {
+      const Words words = split_unquoted(variable_in(variables, word.substr(1)), false);
+      command.insert(command.end(), words.begin(), words.end());
+    } else {
+      command.push_back(with_variables(word, variables));
+    }
+  }
+  if (command.empty()) return fail(Code::Invalid, "its `ExecStart=` names no program");
+  return command;
+}
+
+Variables variables_of(const UnitFiles& unit,
+                       const std::function<std::string(const std::string&)>& read_file) {
+  Variables variables;
+  for (const UnitSetting& setting : settings_of(unit, "Environment")) {
+    for (const std::string& word : unit_words(setting.value)) {
+      const auto [name, value] = assignment_in(with_specifiers(word, unit.name).value_or(word));
+      variables[name] = value;
+    }
+  }
+  for (const UnitSetting& setting : settings_of(unit, "EnvironmentFile")) {
+    const std::string path = with_specifiers(setting.value, unit.name).value_or("");
+    const std::string text = read_file(path.substr(path.starts_with('-') ? 1 : 0));
+    for (const std::string& line : logical_lines(text, "")) {
+      const auto [name, value] = assignment_in(line);
+      const bool is_quoted = value.find_first_of("\"'") == 0;
+      variables[name] = is_quoted ? joined(split_unquoted(value, false), "") : value;
+    }
+  }
+  variables.erase("");
+  return variables;
+}
+
+}  // namespace fettle::cli::setup
