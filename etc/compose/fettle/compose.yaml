@@ -30,6 +30,7 @@ services:
   fettled:
     <<: *fettle
     depends_on: [gateway]
+    pid: host # a hang shows in the activity of an engine's processes
     stop_grace_period: 20s
     volumes:
       - ./config:/etc/fettle:ro
