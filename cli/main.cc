@@ -57,6 +57,7 @@ int main(int argc, char** argv) {
   add_kv(app, chosen);
   add_lock(app, chosen);
   add_init(app, chosen);
+  add_uninstall(app, chosen);
   add_release(app, chosen);
   add_manuals(app, chosen);
   fettle::cli::arrange_help(app);

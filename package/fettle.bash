@@ -1,7 +1,7 @@
 # Completion for bash. Made by: fettle completion bash
 _fettle() {
   local -A next=(
-    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec status takeover test token unfreeze up validate why'
+    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec status takeover test token unfreeze uninstall up validate why'
     ['fettle accept']='@none'
     ['fettle ack']='@none'
     ['fettle alert']='test'
@@ -84,6 +84,7 @@ _fettle() {
     ['fettle token list']='@none'
     ['fettle token revoke']='@none'
     ['fettle unfreeze']='@none'
+    ['fettle uninstall']='@none'
     ['fettle up']='@none'
     ['fettle validate']='@none'
     ['fettle why']='@nodes'
@@ -139,6 +140,7 @@ _fettle() {
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
+    ['fettle uninstall']='--name --yes --dry-run --package'
     ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose --name --install --in-place --no-gateway'
     ['fettle validate']='-f --file --syntax'
   )
@@ -252,6 +254,7 @@ _fettle() {
     ['fettle token create --role']='viewer operator admin'
     ['fettle token create --for']='@none'
     ['fettle unfreeze --service']='@none'
+    ['fettle uninstall --name']='@none'
     ['fettle up --receiver']='@none'
     ['fettle up --receiver-kind']='@none'
     ['fettle up --file']='@files'

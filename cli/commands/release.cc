@@ -312,4 +312,9 @@ int release(const Common& common, const ReleaseOptions& options) {
   return done ? 0 : say(done.error());
 }
 
+bool holds_servers(const std::string& data_dir) {
+  const auto held = releasing::read_held(data_dir + "/" + directors::kHeldFile);
+  return !held || std::ranges::any_of(*held, [](const auto& one) { return !one.second.empty(); });
+}
+
 }  // namespace fettle::cli

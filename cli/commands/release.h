@@ -19,5 +19,7 @@ struct ReleaseOptions {
 
 /// Exit code 1: a server could not be given back; 4: the daemon runs.
 int release(const Common& common, const ReleaseOptions& options);
+/// This host keeps a server out of traffic, or its list cannot be read.
+bool holds_servers(const std::string& data_dir);
 
 }  // namespace fettle::cli

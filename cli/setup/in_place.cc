@@ -228,17 +228,6 @@ std::string with_port(std::string text, std::uint16_t port) {
   return text;
 }
 
-/// False: there is none. Other programs have templates in variables too, such as VS Code's URLs.
-bool fill_placeholders(const InPlaceWish& wish, const InPlaceHost& host, InPlace& plan) {
-  for (const std::string& word : wish.command)
-    plan.command.push_back(with_port(word, wish.free_port));
-  for (const auto& [name, value] : host.environment) {
-    if ((":" + value).ends_with(":" + std::string(kPortPlaceholder)))
-      plan.variables[name] = with_port(value, wish.free_port);
-  }
-  return plan.command != wish.command || !plan.variables.empty();
-}
-
 }  // namespace
 }  // namespace moving
 
@@ -248,13 +237,26 @@ Words InPlace::addresses() const {
   return all;
 }
 
+InPlace fill_placeholders(const Words& command,
+                          const std::map<std::string, std::string>& environment,
+                          std::uint16_t port) {
+  InPlace plan{.engine = {moving::kLoopback, port}};
+  for (const std::string& word : command) plan.command.push_back(moving::with_port(word, port));
+  for (const auto& [name, value] : environment) {
+    // Other programs have templates in variables too, such as VS Code's URLs.
+    if ((":" + value).ends_with(":" + std::string(kPortPlaceholder)))
+      plan.variables[name] = moving::with_port(value, port);
+  }
+  return plan;
+}
+
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) {
-  InPlace plan{.engine = {moving::kLoopback, wish.free_port}};
+  InPlace plan = fill_placeholders(wish.command, host.environment, wish.free_port);
   plan.warnings.emplace_back(
       "The engine now sees every connection come from 127.0.0.1, so its checks by a client's "
       "address no longer work. X-Forwarded-For has that address.");
   if (wish.listen) plan.listen = {*wish.listen};
-  const bool has_placeholder = moving::fill_placeholders(wish, host, plan);
+  const bool has_placeholder = plan.command != wish.command || !plan.variables.empty();
   if (has_placeholder && !wish.listen) {
     return moving::refusal(std::string("with {port}, the former port is not known.") +
                            moving::kNameIt);

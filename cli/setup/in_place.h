@@ -56,6 +56,11 @@ struct InPlace {
   [[nodiscard]] Words addresses() const;
 };
 
+/// Only writes `port` for each kPortPlaceholder. It sets `engine`, `command` and `variables`.
+InPlace fill_placeholders(const Words& command,
+                          const std::map<std::string, std::string>& environment,
+                          std::uint16_t port);
+
 /// Invalid, with what to do: the engine cannot be moved, or the gateway cannot take its place.
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host);
 

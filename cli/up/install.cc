@@ -4,6 +4,7 @@
 
 #include <cstdio>
 #include <filesystem>
+#include <set>
 #include <thread>
 
 #include "base/text.h"
@@ -11,8 +12,8 @@
 #include "cli/setup/words.h"
 #include "cli/up/folder.h"
 #include "cli/up/stored.h"
-#include "cli/up/user_unit.h"
 #include "io/loop/files.h"
+#include "spec/addresses.h"
 #include "spec/up_service.h"
 
 namespace fettle::cli::up {
@@ -24,6 +25,26 @@ Result<std::string> user_systemctl(setup::Words words) {
   return run_system_program(
       words, {"XDG_RUNTIME_DIR=" +
               (folder != nullptr ? folder : "/run/user/" + std::to_string(geteuid()))});
+}
+
+std::string unit_file(const std::string& name) {
+  return user_folder("XDG_CONFIG_HOME", ".config") + "/systemd/user/" + unit_of_name(name);
+}
+
+/// A command with `{port}` gets the clients' port back.
+PlainEngine plain_engine_of(const Installation& installation) {
+  const Options& options = installation.options;
+  const auto listen = spec::read_listen_option("--listen", options.listen);
+  PlainEngine plain{options.folder, options.after_dashes, installation.environment};
+  if (!options.in_place || !listen) return plain;
+  const auto filled = setup::fill_placeholders(plain.command, plain.environment, listen->port);
+  plain.command = filled.command;
+  for (const auto& [name, value] : filled.variables) plain.environment[name] = value;
+  return plain;
+}
+
+Status write_script(const Paths& paths, const PlainEngine& plain) {
+  return io::write_file_atomic(paths.plain_script(), script_text(plain), kPrivateFile);
 }
 
 Result<Installation> installation_of(const Options& given) {
@@ -100,7 +121,6 @@ Status report_start(const Settings& settings, const std::string& unit) {
 
 Status install(const Options& options, const Settings& settings) {
   const std::string unit = unit_of_name(options.name);
-  const std::string file = user_folder("XDG_CONFIG_HOME", ".config") + "/systemd/user/" + unit;
   const auto main_pid = user_systemctl({"show", "-p", "MainPID", "--value", unit});
   if (!main_pid) {
     return fail(Code::Io,
@@ -115,8 +135,9 @@ Status install(const Options& options, const Settings& settings) {
   }
   FETTLE_TRY(const Installation installation, installation_of(options));
   FETTLE_CHECK(make_private(settings.paths));
-  FETTLE_CHECK(write_unit(file, options.name));
+  FETTLE_CHECK(write_unit(unit_file(options.name), options.name));
   FETTLE_CHECK(write_installation(settings.paths, installation));
+  FETTLE_CHECK(write_script(settings.paths, plain_engine_of(installation)));
   FETTLE_CHECK(user_systemctl({"daemon-reload"}));
   FETTLE_CHECK(user_systemctl({"enable", unit}));
   FETTLE_CHECK(user_systemctl({"restart", unit}));
@@ -129,8 +150,7 @@ Status install(const Options& options, const Settings& settings) {
       "  with their values in " + settings.paths.installation() + ", which only you can read",
       "Its state      " + settings.cli() + " status",
       "Its output     journalctl -f --user-unit " + unit,
-      "To undo        systemctl --user disable --now " + unit + " && rm -r " +
-          setup::shell_word(file) + " " + setup::shell_word(settings.paths.folder)};
+      "To undo        fettle uninstall --name " + options.name};
   if (settings.in_place) std::ranges::copy(settings.in_place->warnings, std::back_inserter(lines));
   if (!settings.alerts()) lines.emplace_back("WARNING: it sends no alert without --receiver URL.");
   for (const std::string& line : lines) std::puts(printable(line).c_str());
@@ -153,6 +173,44 @@ Result<Options> load_installed(const std::string& name) {
   setenv("PWD", installed->options.folder.c_str(), 1);
   installed->options.name = name;
   return installed->options;
+}
+
+std::vector<InstalledEngine> installed_engines() {
+  std::set<std::string> names;
+  for (const std::string& file : io::glob(unit_file("*"))) names.insert(name_of_unit(file));
+  for (const Paths& paths : paths_of_all_names()) names.insert(paths.name);
+  std::vector<InstalledEngine> all;
+  for (const std::string& name : names) {
+    auto paths = paths_of_name(name);
+    if (!paths) continue;
+    const std::string unit = io::read_file(unit_file(name), spec::kFileBytesMax).value_or("");
+    if (!unit.empty() && !unit.starts_with(kUnitHeading)) continue;
+    if (const std::string home = state_home_in(unit); !home.empty())
+      paths->folder = home + "/fettle/" + name;
+    InstalledEngine engine{.paths = *paths, .outlasts_program = outlasts_program(unit)};
+    if (const auto stored = read_installation(*paths)) engine.plain = plain_engine_of(*stored);
+    if (!unit.empty() || engine.plain) all.push_back(std::move(engine));
+  }
+  return all;
+}
+
+Status uninstall(const InstalledEngine& engine) {
+  const std::string unit = unit_of_name(engine.paths.name);
+  const std::filesystem::path file = unit_file(engine.paths.name);
+  if (engine.plain) FETTLE_CHECK(write_script(engine.paths, *engine.plain));
+  // Without the user's systemd nothing runs, and the files are all that is left.
+  const auto stopped = user_systemctl({"stop", unit});
+  if (!stopped && holder_of(engine.paths)) return std::unexpected(stopped.error());
+  std::vector files{file.parent_path() / "default.target.wants" / unit, file};
+  if (engine.plain) files.emplace_back(engine.paths.installation());
+  for (const std::filesystem::path& one : files) {
+    std::error_code failed;
+    std::filesystem::remove(one, failed);
+    if (failed) return fail(Code::Io, one.string() + " cannot be removed: " + failed.message());
+  }
+  std::ignore = user_systemctl({"reset-failed", unit});
+  std::ignore = user_systemctl({"daemon-reload"});
+  return {};
 }
 
 }  // namespace fettle::cli::up

@@ -27,6 +27,8 @@ struct Paths {
   [[nodiscard]] std::string data() const { return kept() + "/data"; }
   [[nodiscard]] std::string record() const { return kept() + "/engine.json"; }
   [[nodiscard]] std::string installation() const { return folder + "/installed.json"; }
+  /// Starts the installed command without Fettle.
+  [[nodiscard]] std::string plain_script() const { return folder + "/engine.sh"; }
   [[nodiscard]] std::string secrets() const { return run() + "/secrets"; }
   [[nodiscard]] std::string socket() const { return run() + "/fettled.sock"; }
   [[nodiscard]] std::string gateway_socket() const { return run() + "/gateway.sock"; }

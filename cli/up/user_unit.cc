@@ -16,6 +16,31 @@ std::string unit_word(const std::string& text) {
   return '"' + printable(word) + '"';
 }
 
+constexpr std::string_view kStateHomeLine = "Environment=\"XDG_STATE_HOME=";
+constexpr std::string_view kScriptName = "/engine.sh";
+
+/// Unlike shell_word(), it keeps control characters.
+std::string exact_shell_word(const std::string& text) {
+  std::string word;
+  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
+  return "'" + word + "'";
+}
+
+bool is_shell_name(const std::string& name) {
+  const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
+  return !name.empty() && std::isdigit(name.front()) == 0 && std::ranges::all_of(name, fits);
+}
+
+/// If the program's folder is missing too, its disk may be mounted later, so the start fails.
+std::string start_line(const std::string& program, const std::string& name) {
+  std::string argument;
+  for (const char c : unit_word(program)) argument.append(c == '$' ? 2 : 1, c);
+  return R"(ExecStart=/bin/sh -c 'if [ -e "$$0" ] || [ ! -d "$${0%%/*}" ]; then exec "$$0" up --name )" +
+         name + R"(; fi; echo "Fettle was removed, so nothing watches this engine."; )" +
+         R"(exec /bin/sh "$$XDG_STATE_HOME/fettle/)" + name + std::string(kScriptName) + "\"' " +
+         argument;
+}
+
 }  // namespace
 
 std::string unit_text(const std::string& program, const std::string& name,
@@ -23,12 +48,36 @@ std::string unit_text(const std::string& program, const std::string& name,
   return joined(
       {std::string(kUnitHeading) + ", which overwrites it.", "[Unit]",
        "Description=The inference engine " + name + ", watched by Fettle",
-       "StartLimitIntervalSec=0", "[Service]",
-       "ExecStart=" + unit_word(program) + " up --name " + name,
+       "StartLimitIntervalSec=0", "[Service]", start_line(program, name), "SyslogIdentifier=fettle",
        "Environment=" + unit_word("XDG_STATE_HOME=" + state_home), "Restart=always",
        "RestartSec=30", "# Fettle stops the engine itself, and repairs a kill for memory.",
        "KillMode=mixed", "OOMPolicy=continue", "[Install]", "WantedBy=default.target\n"},
       "\n");
+}
+
+bool outlasts_program(const std::string& unit) { return unit.contains(kScriptName); }
+
+std::string state_home_in(const std::string& unit) {
+  std::string folder;
+  const std::size_t line = unit.find(kStateHomeLine);
+  if (line == std::string::npos) return folder;
+  for (std::size_t i = line + kStateHomeLine.size(); i + 1 < unit.size() && unit[i] != '"'; ++i) {
+    if (unit[i] == '\\' || unit[i] == '%') ++i;
+    folder += unit[i];
+  }
+  return folder;
+}
+
+std::string script_text(const PlainEngine& engine) {
+  std::string text = std::string(kUnitHeading) + ". It starts the engine without Fettle.\n";
+  for (const auto& [name, value] : engine.environment) {
+    // With `command`, a variable that is read-only in this shell does not end the script.
+    if (is_shell_name(name))
+      text += "command export " + name + "=" + exact_shell_word(value) + "\n";
+  }
+  text += "cd " + exact_shell_word(engine.folder) + " &&\n  exec";
+  for (const std::string& word : engine.command) text += " " + exact_shell_word(word);
+  return text + "\n";
 }
 
 bool is_session_variable(const std::string& name) {

@@ -110,6 +110,7 @@ void add_silences(CLI::App& app, Chosen& chosen);
 void add_alerts(CLI::App& app, Chosen& chosen);
 
 // verbs_host.cc
+void add_uninstall(CLI::App& app, Chosen& chosen);
 void add_release(CLI::App& app, Chosen& chosen);
 void add_manuals(CLI::App& app, Chosen& chosen);
 

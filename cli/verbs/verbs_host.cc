@@ -1,8 +1,25 @@
 // The verbs that belong to the installation on this host, and need no daemon.
+#include "cli/uninstall/uninstall.h"
 #include "cli/verbs/verbs.h"
 #include "manual/describe.h"
 
 namespace fettle::cli {
+
+void add_uninstall(CLI::App& app, Chosen& chosen) {
+  const auto options = std::make_shared<uninstall::Options>();  // shared with the action
+  auto* command = app.add_subcommand(
+      "uninstall", "undo `up --install` or `setup`; the history and the configuration stay");
+  command->add_option("--name", chosen.up_name, "only this engine of `fettle up --install`")
+      ->type_name("NAME");
+  command->add_flag("--yes", options->yes, "do not ask");
+  command->add_flag("--dry-run", options->dry_run, "only show the changes");
+  command->add_flag("--package", options->package,
+                    "for the package's removal: do not ask, and leave users' engines running");
+  command->callback([&chosen, options] {
+    options->name = chosen.up_name;
+    chosen.act = [&chosen, options] { return uninstall::run(chosen.common, *options); };
+  });
+}
 
 void add_release(CLI::App& app, Chosen& chosen) {
   auto* command = app.add_subcommand(

@@ -409,8 +409,12 @@ TEST(UpCommand, ASecondServerThatIsUpFirstDoesNotBecomeTheEngine) {
 }
 
 TEST(UpUnit, QuotesPathsAndLeavesTheLoginOut) {
-  EXPECT_TRUE(unit_text("/a \"b\"/100%\n", "chat", "/s")
-                  .contains(R"(ExecStart="/a \"b\"/100%%\x0a" up --name chat)"));
+  EXPECT_TRUE(unit_text("/a \"b\"/$100%\n", "chat", "/s")
+                  .contains(R"(/engine.sh"' "/a \"b\"/$$100%%\x0a")"));
+  EXPECT_EQ(state_home_in(unit_text("/a", "chat", "/s \"%$\\")), "/s \"%$\\");
+  EXPECT_EQ(name_of_unit("/u/" + unit_of_name("a.b")), "a.b");
+  EXPECT_TRUE(script_text({"/a b", {"x", "it's\n"}, {{"A", "$1"}, {"f%%", "()"}}})
+                  .ends_with(".\ncommand export A='$1'\ncd '/a b' &&\n  exec 'x' 'it'\\''s\n'\n"));
   EXPECT_TRUE(is_session_variable("SSH_AUTH_SOCK"));
   EXPECT_FALSE(is_session_variable("XDG_CACHE_HOME"));
 }

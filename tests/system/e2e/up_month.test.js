@@ -137,8 +137,8 @@ async function liveMonth(box, report) {
     assert.ok(slo.by_time.outages >= outages && slo.by_time.gateway_down_ms > 0 && slo.faults.count === 1, JSON.stringify(slo));
   }
 
-  for (const output of installed) await box.sh(/To undo +(.*)/.exec(output)[1]);
-  assert.strictEqual(await box.sh('ls .local/state/fettle; pgrep -u alice "fettle|llama|engine" || true'), '');
+  for (const output of installed) await box.sh(`${/To undo +(.*)/.exec(output)[1]} --yes`);
+  assert.strictEqual(await box.sh('find .config -name "fettle*"; pgrep -u alice "fettle|llama|engine" || true'), '');
 }
 
 test('a month under `fettle up --install`', { skip, timeout: 5 * WITHIN_MS }, (t) => Scene.play(async (scene) => {

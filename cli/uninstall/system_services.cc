@@ -1,0 +1,83 @@
+// The part of a removal that concerns `fettle setup` and `fettle join` with the system's systemd.
+#include <unistd.h>
+
+#include "cli/commands/release.h"
+#include "cli/commands/service.h"
+#include "cli/setup/found.h"
+#include "cli/uninstall/removal.h"
+#include "io/loop/files.h"
+#include "io/loop/service.h"
+#include "spec/document.h"
+#include "spec/member_file.h"
+
+namespace fettle::cli::uninstall {
+namespace {
+
+constexpr const char* kDaemonUnit = "fettled.service";
+
+bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+bool is_in_use(const std::string& unit) {
+  return run_system_program({"systemctl", "--quiet", "is-active", unit}) ||
+         run_system_program({"systemctl", "--quiet", "is-enabled", unit});
+}
+
+/// With the defaults if the file is wrong or gone.
+spec::MemberFile host_configuration() {
+  const std::string text = io::read_file(setup::kMemberPath, spec::kFileBytesMax).value_or("");
+  return spec::parse_member({setup::kMemberPath, text}, io::host_name())
+      .member.value_or(spec::MemberFile{});
+}
+
+Step stop_step(const std::string& unit, bool disables) {
+  return {(disables ? "Stop and disable " : "Stop ") + unit, [=]() -> Status {
+            if (exists("/run/systemd/system"))
+              FETTLE_CHECK(run_system_program({"systemctl", "stop", unit}));
+            if (disables)
+              FETTLE_CHECK(run_system_program({"systemctl", "--no-reload", "disable", unit}));
+            return {};
+          }};
+}
+
+Status give_traffic_back(const std::string& data_dir) {
+  const int code = release({}, {.data_dir = data_dir, .logs = true});
+  if (code == 0) return {};
+  if (code == exit_code(Code::Conflict))
+    return fail(Code::Conflict, "Nothing else was undone, because fettled still runs.");
+  return fail(Code::Io,
+              "The load balancer may still keep servers out of traffic. To give one back, send "
+              "'set server BACKEND/SERVER state ready' to HAProxy's admin socket. At any other "
+              "load balancer, put the server back in the file named above, and reload.");
+}
+
+}  // namespace
+
+void add_system_services(bool package_goes, Removal& removal) {
+  const bool has_gateway = is_in_use(setup::kGatewayUnit);
+  // The package enables fettled, which starts only with a configuration.
+  const bool has_daemon = exists(setup::kMemberPath) && is_in_use(kDaemonUnit);
+  if (geteuid() != 0) {
+    if (has_daemon || has_gateway)
+      removal.notes.emplace_back("Only root can undo `fettle setup`: sudo fettle uninstall");
+    return;
+  }
+  const spec::MemberFile member = host_configuration();
+  if (!package_goes && !has_daemon && !has_gateway && !holds_servers(member.data_dir)) return;
+  // dpkg keeps a removed package's units enabled, so that they run again after a reinstallation.
+  const bool disables = !package_goes;
+  removal.steps.push_back(stop_step(kDaemonUnit, disables));
+  if (exists(member.data_dir)) {
+    removal.steps.push_back({"Give all traffic back at the load balancers, also to unhealthy nodes",
+                             [=] { return give_traffic_back(member.data_dir); }});
+  }
+  if (has_gateway) {  // only now, because it is one of those load balancers
+    removal.steps.push_back(stop_step(setup::kGatewayUnit, disables));
+    removal.notes.emplace_back("Send the gateway's clients to the engines' own addresses.");
+  }
+  if (!member.tls_ca.empty()) {
+    removal.notes.push_back("If the cluster goes on, run on another of its hosts: fettle member " +
+                            ("remove " + member.name));
+  }
+}
+
+}  // namespace fettle::cli::uninstall
