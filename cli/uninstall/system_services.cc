@@ -1,9 +1,14 @@
 // The part of a removal that concerns `fettle setup` and `fettle join` with the system's systemd.
 #include <unistd.h>
 
+#include <cstdio>
+
+#include "base/text.h"
 #include "cli/commands/release.h"
 #include "cli/commands/service.h"
 #include "cli/setup/found.h"
+#include "cli/setup/unit/find_units.h"
+#include "cli/setup/unit/restore_units.h"
 #include "cli/uninstall/removal.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
@@ -14,6 +19,9 @@ namespace fettle::cli::uninstall {
 namespace {
 
 constexpr const char* kDaemonUnit = "fettled.service";
+/// The configuration still has the moved engines' addresses, so fettled would restart them in vain.
+/// With this file, package/postinst does not start it.
+constexpr const char* kOutdatedMark = "/etc/fettle/uninstalled";
 
 bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 
@@ -50,6 +58,17 @@ Status give_traffic_back(const std::string& data_dir) {
               "load balancer, put the server back in the file named above, and reload.");
 }
 
+Status give_addresses_back() {
+  constexpr mode_t kReadable = 0644;
+  std::ignore = io::write_file_atomic(  // it fails if the configuration is gone too
+      kOutdatedMark, "The engines were moved back. To watch them again: fettle setup --in-place\n",
+      kReadable);
+  setup::Words report;
+  Status restored = setup::restore_units(report);
+  for (const std::string& line : report) std::puts(printable(line).c_str());
+  return restored;
+}
+
 }  // namespace
 
 void add_system_services(bool package_goes, Removal& removal) {
@@ -62,16 +81,23 @@ void add_system_services(bool package_goes, Removal& removal) {
     return;
   }
   const spec::MemberFile member = host_configuration();
-  if (!package_goes && !has_daemon && !has_gateway && !holds_servers(member.data_dir)) return;
+  const setup::Words moved = setup::find_moved_units();
+  const bool is_set_up = has_daemon || has_gateway || !moved.empty();
+  if (!package_goes && !is_set_up && !holds_servers(member.data_dir)) return;
   // dpkg keeps a removed package's units enabled, so that they run again after a reinstallation.
-  const bool disables = !package_goes;
+  const bool disables = !package_goes || !moved.empty();
   removal.steps.push_back(stop_step(kDaemonUnit, disables));
   if (exists(member.data_dir)) {
     removal.steps.push_back({"Give all traffic back at the load balancers, also to unhealthy nodes",
                              [=] { return give_traffic_back(member.data_dir); }});
   }
-  if (has_gateway) {  // only now, because it is one of those load balancers
-    removal.steps.push_back(stop_step(setup::kGatewayUnit, disables));
+  // Only now, because the gateway is one of those load balancers.
+  if (has_gateway) removal.steps.push_back(stop_step(setup::kGatewayUnit, disables));
+  if (!moved.empty()) {
+    removal.steps.push_back({"Remove Fettle's drop-in from " + joined(moved) +
+                                 ", reload systemd, and restart each engine at its own address",
+                             give_addresses_back});
+  } else if (has_gateway) {
     removal.notes.emplace_back("Send the gateway's clients to the engines' own addresses.");
   }
   if (!member.tls_ca.empty()) {
