@@ -134,7 +134,7 @@ void Answer::show_life(std::string& out) {
   if (sent().is_open || framing_ == Framing::JsonLines) {
     out += adapter_.sign_of_life(framing_, committed());
   } else {
-    out += ": working\n\n";
+    out += ": working\n";  // some SDKs take an empty line for an event
   }
 }
 

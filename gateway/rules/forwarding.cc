@@ -1,5 +1,7 @@
 #include "gateway/rules/forwarding.h"
 
+#include <array>
+
 #include "base/text.h"
 #include "core/model/ip_range.h"
 
@@ -12,18 +14,26 @@ bool names_loopback(std::string_view authority) {
                                                       : authority.substr(0, authority.find(':')));
 }
 
-bool is_forwarding_header(const Header& header) {
+/// It says who the client is. The others say which URL the client used, which is the client's own
+/// choice, like `Host`.
+bool names_client(const Header& header) {
+  constexpr std::array kOfUrl{"x-forwarded-proto", "x-forwarded-scheme", "x-forwarded-ssl",
+                              "x-forwarded-host",  "x-forwarded-port",   "x-forwarded-prefix"};
   std::string name = lower_case(header.name);
+  if (std::ranges::count(kOfUrl, name) > 0) return false;
   std::ranges::replace(name, '_', '-');  // WSGI reads both alike
   return name == "forwarded" || name == "x-real-ip" || name.starts_with("x-forwarded-");
 }
 
-/// Servers such as uvicorn trust these headers from loopback, where all requests now come from.
-void overwrite_forwarding_headers(RequestHead& head) {
+/// Servers such as uvicorn trust these headers from loopback, where all requests now come from. A
+/// proxy in a container, or behind a published port, cannot be told from any other remote client.
+void set_forwarding_headers(RequestHead& head) {
   constexpr std::string_view kMappedIpv4 = "::ffff:";
   const bool is_mapped = head.peer.starts_with(kMappedIpv4) && head.peer.contains('.');
-  std::erase_if(head.headers, is_forwarding_header);
-  head.headers.push_back({"X-Forwarded-For", head.peer.substr(is_mapped ? kMappedIpv4.size() : 0)});
+  const std::string peer = head.peer.substr(is_mapped ? kMappedIpv4.size() : 0);
+  if (!core::is_loopback(peer)) std::erase_if(head.headers, names_client);
+  if (value_of(head.headers, "x-forwarded-for").empty())
+    head.headers.push_back({"X-Forwarded-For", peer});
 }
 
 }  // namespace
@@ -43,7 +53,7 @@ void prepare_for_node(RequestHead& head, const ServiceConfig& service, bool is_a
       head.keeps_host = KeepsHost::AtLoopback;
     return;
   }
-  overwrite_forwarding_headers(head);
+  set_forwarding_headers(head);
   if (is_local || service.engine != "ollama") {
     head.keeps_host = KeepsHost::Always;
   } else if (is_same_origin(head)) {

@@ -17,7 +17,8 @@ bool may_open_early(const Request& request);
 
 class KeepAlive {
  public:
-  static constexpr std::string_view kComment = ": waiting for a server\n\n";
+  /// No empty line follows: OpenAI's Go SDK before 3.43 would take that for an event, and fail.
+  static constexpr std::string_view kComment = ": waiting for a server\n";
 
   /// `client` outlives each call.
   explicit KeepAlive(ClientPort& client) : client_(client) {}

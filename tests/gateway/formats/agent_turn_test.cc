@@ -196,6 +196,12 @@ TEST(AgentTurn, PassesByteForByteWithoutAFault) {
     EXPECT_EQ(CutTurn(script, script.events.size()).got, script.bytes);
 }
 
+TEST(AgentTurn, ASignOfLifeBeforeTheFirstEventIsACommentWithoutAnEmptyLine) {
+  std::string sign;
+  Answer(Api::Chat, Framing::ServerSentEvents).show_life(sign);
+  EXPECT_EQ(sign, ": working\n");
+}
+
 TEST(AgentTurn, ASignOfLifeChangesNothing) {
   for (const Script& script : scripts()) {
     const std::size_t cut = script.first_with(&View::calls) + 1;

@@ -72,6 +72,7 @@ TEST(AnswerEvents, AreClassified) {
     EXPECT_EQ(chat.classify(event), EventIs::Error) << event;
   }
   EXPECT_EQ(chat.classify(says(R"({"error":"[DONE]"})")), EventIs::Tokens);
+  EXPECT_EQ(chat.classify(": waiting for a server\n" + says("a")), EventIs::Tokens);
   EXPECT_EQ(chat.classify("data:[DONE]\r\n\r\n"), EventIs::Last);
   EXPECT_EQ(Answer(Api::Responses, kSse).classify(sse({{"type", "response.failed"}})),
             EventIs::Error);

@@ -177,6 +177,7 @@ TEST(KeptAlive, AWaitingStreamGetsCommentsAndThenTheNodesOwnEvents) {
     EXPECT_EQ(client.status, 0);
     pass_start(gateway, 191);
     EXPECT_EQ(comments_of(client), wire.has_lines() ? 0 : 20);
+    EXPECT_FALSE(client.bytes.contains("\n\n")) << "some SDKs take that for an event";
     come_back(gateway);
     const Call& call = *gateway.open_at("a").at(0);
     wire.begin(call);
@@ -201,7 +202,7 @@ TEST(KeptAlive, ALaterFailureIsAnErrorEventAndCommentsCountAsNothing) {
   gone.intake->client_left();
   EXPECT_EQ(gateway.survey().lost["unserved"], 1U);
   gateway.services->fail_all(Lost::Shutdown);
-  EXPECT_TRUE(stopped.bytes.contains("\n\nevent: error\ndata: ")) << stopped.bytes;
+  EXPECT_TRUE(stopped.bytes.contains("server\nevent: error\ndata: ")) << stopped.bytes;
 }
 
 TEST(KeptAlive, ItNeedsTheKeyARepairAStreamAndNoForeignOrigin) {

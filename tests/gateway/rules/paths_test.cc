@@ -1,4 +1,5 @@
 // Which paths pass, and that none gets round an engine's API key.
+#include "gateway/rules/forwarding.h"
 #include "tests/gateway/rules/rig.h"
 
 namespace fettle::gateway::paths_test {
@@ -26,6 +27,26 @@ void respond_to_checks(Rig& gateway, std::uint16_t status) {
     if (check->is_open()) check->respond(status, "said");
   }
   gateway.settle();
+}
+
+TEST(Transparent, OnlyAProxyOnLoopbackNamesTheClientButAnyNamesTheUrl) {
+  const auto passed = [](const char* peer) {
+    RequestHead head{.headers = {{"X-Forwarded-Proto", "https"},
+                                 {"X-Forwarded-Host", "h"},
+                                 {"X-Forwarded-For", "a"},
+                                 {"X_Real_IP", "a"},
+                                 {"Forwarded", "for=a"},
+                                 {"X-Forwarded-User", "u"}},
+                     .peer = peer};
+    prepare_for_node(head, {.transparent = true}, true);
+    std::string values;
+    for (const Header& one : head.headers) values += one.value + " ";
+    return values;
+  };
+  for (const char* peer : {"127.0.0.1", "::1", "::ffff:127.0.0.1"})
+    EXPECT_EQ(passed(peer), "https h a a for=a u ") << peer;
+  for (const char* peer : {"172.17.0.1", "::ffff:172.17.0.1"})
+    EXPECT_EQ(passed(peer), "https h 172.17.0.1 ") << peer;
 }
 
 TEST(Paths, AProfileAddsItsOwn) {

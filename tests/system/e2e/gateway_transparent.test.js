@@ -64,13 +64,13 @@ describe('a WebSocket', { concurrency: true }, () => {
 });
 
 describe('a transparent service', { concurrency: true }, () => {
-  story('keeps Host, overwrites forwarding headers and adds nothing else, at each address', TRANSPARENT, async (site) => {
+  story('keeps Host and a local proxy's headers, and adds only the client, at each address', TRANSPARENT, async (site) => {
     await site.configure({ transparent: true, also_listen: [`127.0.0.2:${site.port}`] });
-    const headers = { host: 'gpu1', forwarded: 'for=a', 'x-forwarded-for': 'a', x_real_ip: 'a', 'x-forwarded-host': 'a' };
+    const headers = { host: 'gpu1', 'x-real-ip': 'a', 'x-forwarded-proto': 'https' };
     for (const host of ['127.0.0.1', '127.0.0.2']) {
       site.begin({ host, localAddress: '127.0.0.9', method: 'GET', path: '/files/a%2Fb', headers }).request.end();
       const { url, headers: got } = (await site.next()).request;
-      assert.deepStrictEqual([url, got], ['/files/a%2Fb', { host: 'gpu1', 'x-forwarded-for': '127.0.0.9' }]);
+      assert.deepStrictEqual([url, got], ['/files/a%2Fb', { ...headers, 'x-forwarded-for': '127.0.0.9' }]);
     }
   });
 
