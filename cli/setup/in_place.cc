@@ -5,33 +5,34 @@
 #include "base/text.h"
 #include "core/model/ip_range.h"
 #include "spec/addresses.h"
-#include "spec/engines.h"
 
 namespace fettle::cli::setup {
 namespace moving {
 namespace {
 
 constexpr const char* kLoopback = "127.0.0.1";
-constexpr const char* kOllamaHost = "OLLAMA_HOST";
 constexpr const char* kNameIt = " Name the clients' address with --listen.";
 
 using Setting = spec::EngineSetting;
 
-struct Engine {
-  std::string profile;
-  Setting host, port, certificate;
-};
+using Profile = spec::Engines::value_type;
 
-/// `next` is the word after it.
-std::optional<Engine> engine_named(const std::string& word, const std::string& next) {
-  if (word.ends_with(".sh") || word.ends_with(".py") || word.contains('=') ||
-      word.substr(word.rfind('/') + 1).contains(' '))
-    return std::nullopt;
-  const std::string name = spec::engine_started_by(word, next);
-  const spec::Engine& known = spec::profile_of(name);
-  if (name != "ollama" && (known.host.flags.empty() || known.port.flags.empty()))
-    return std::nullopt;
-  return Engine{name, known.host, known.port, known.certificate};
+bool can_be_set(const Setting& setting) {
+  return !setting.flags.empty() || !setting.variable.empty();
+}
+
+/// `next` is the word after it. A script is only a wrapper, unless a profile has its exact name.
+const Profile* movable_profile(const spec::Engines& engines, const std::string& word,
+                               const std::string& next) {
+  const std::string program = word.substr(word.rfind('/') + 1);
+  if (word.contains('=') || program.contains(' ')) return nullptr;
+  const bool is_script = word.ends_with(".sh") || word.ends_with(".py");
+  const auto found = std::ranges::find_if(engines, [&](const Profile& one) {
+    const spec::Engine& engine = one.second;
+    return (can_be_set(engine.port) || can_be_set(engine.address)) &&
+           (is_script ? has(engine.commands, program) : engine.is_started_by(word, next));
+  });
+  return found == engines.end() ? nullptr : &*found;
 }
 
 std::unexpected<Error> refusal(const std::string& why) {
@@ -40,15 +41,16 @@ std::unexpected<Error> refusal(const std::string& why) {
 
 bool is_ipv6(const std::string& ip) { return ip.contains(':'); }
 
-/// As Ollama reads its variable. An empty host is every address.
-std::pair<std::string, std::string> host_and_port_of_ollama(const std::string& value) {
+/// `value`: HOST:PORT, one of the two, or a URL. An empty host is every address.
+std::pair<std::string, std::string> host_and_port_in(const std::string& value,
+                                                     const core::Address& otherwise) {
   std::string text = joined(split(value, " \"'"), "");
-  std::string port = "11434";
+  std::string port = otherwise.port == 0 ? "" : std::to_string(otherwise.port);
   if (text.starts_with("http://")) port = "80";
   if (text.starts_with("https://")) port = "443";
   if (text.contains("://")) text.erase(0, text.find("://") + 3);
   text = text.substr(0, text.find('/'));
-  if (text.empty()) return {kLoopback, port};
+  if (text.empty()) return {otherwise.host, port};
   if (text.contains("]:") || std::ranges::count(text, ':') == 1) {
     const std::size_t colon = text.rfind(':');
     if (colon + 1 < text.size()) port = text.substr(colon + 1);
@@ -60,18 +62,22 @@ std::pair<std::string, std::string> host_and_port_of_ollama(const std::string& v
 /// A command that runs a known engine, perhaps through others such as `env` or `uv run`.
 class KnownCommand {
  public:
-  static std::optional<KnownCommand> find(const Words& command, const InPlaceHost& host) {
+  static std::optional<KnownCommand> find(const Words& command, const spec::Engines& engines,
+                                          const InPlaceHost& host) {
     for (auto word = command.begin(); word != command.end(); ++word) {
       const std::string next = word + 1 == command.end() ? "" : *(word + 1);
-      const auto engine = engine_named(*word, next);
-      if (!engine) continue;
+      const Profile* profile = movable_profile(engines, *word, next);
+      if (profile == nullptr) continue;
       const auto rest = word + (has({"serve", "server"}, next) ? 2 : 1);
-      return KnownCommand(*engine, {command.begin(), rest}, {rest, command.end()}, host);
+      return KnownCommand(*profile, {command.begin(), rest}, {rest, command.end()}, host);
     }
     return std::nullopt;
   }
 
-  [[nodiscard]] const std::string& profile() const { return engine_.profile; }
+  [[nodiscard]] const std::string& profile() const { return profile_; }
+  [[nodiscard]] bool moves_host() const {
+    return can_be_set(engine_.host) || can_be_set(engine_.address);
+  }
 
   [[nodiscard]] Status check() const {
     if (!value_of(engine_.certificate).empty()) {
@@ -79,19 +85,30 @@ class KnownCommand {
           "the engine serves HTTPS, and the gateway does not. Let a load balancer in front end "
           "TLS, or use --no-gateway.");
     }
-    if (flag_value({"--uds"}) || value_of(engine_.host).contains(".sock"))
+    if (value_of(engine_.host).contains(".sock") || value_of(engine_.address).contains(".sock"))
       return refusal("the engine listens on a unix socket, and the gateway cannot. Use a port.");
+    for (const std::string& one : engine_.immovable_with) {
+      const std::string flag = one.substr(0, one.find('='));
+      const std::string value = value_of({.flags = {flag}});
+      if (one == flag ? is_given(flag) : one.substr(flag.size() + 1) == value) {
+        return refusal("with " + one +
+                       ", the engine cannot move to a port on loopback. Leave --in-place out, and "
+                       "give the gateway an address of its own with --listen.");
+      }
+    }
     return {};
   }
 
   [[nodiscard]] Result<std::vector<core::Address>> addresses() const {
-    if (const auto file = flag_value({"--config"}); file && config_.empty())
+    if (const auto file = flag_value(engine_.config_flags); file && config_.empty())
       return refusal(*file + " cannot be read, and may name the engine's address." + kNameIt);
-    auto [hosts, port] = profile() == "ollama"
-                             ? host_and_port_of_ollama(variable(kOllamaHost).value_or(""))
-                             : std::pair(value_of(engine_.host), value_of(engine_.port));
+    auto [hosts, port] = host_and_port();
     if (port.empty()) port = port_in_help();
-    if (port.empty()) return refusal("the engine does not show its default port. Give it --port.");
+    if (port.empty()) {
+      const Words& flags = engine_.port.flags;
+      return refusal("the engine does not show its default port." +
+                     (flags.empty() ? kNameIt : " Give it " + flags.front() + "."));
+    }
     const auto parsed = core::parse_address("host:" + port);
     if (!parsed || parsed->port == 0)
       return refusal("the engine's port `" + port + "` is no number from 1 to 65535.");
@@ -105,32 +122,54 @@ class KnownCommand {
     plan.command = program_;
     for (std::size_t i = 0; i < arguments_.size(); ++i) {
       const std::string flag = arguments_[i].substr(0, arguments_[i].find('='));
-      if (!has(engine_.host.flags, flag) && !has(engine_.port.flags, flag)) {
+      if (!has(engine_.host.flags, flag) && !has(engine_.port.flags, flag) &&
+          !has(engine_.address.flags, flag)) {
         plan.command.push_back(arguments_[i]);
       } else if (flag == arguments_[i]) {
         ++i;
       }
     }
-    if (profile() != "ollama") {
-      plan.command.insert(plan.command.end(),
-                          {engine_.host.flags.front(), kLoopback, engine_.port.flags.front(),
-                           std::to_string(plan.engine.port)});
-      return;
-    }
-    const std::string assigns = std::string(kOllamaHost) + "=";
-    plan.variables[kOllamaHost] = to_string(plan.engine);
-    for (std::string& word : plan.command) {
-      if (word.starts_with(assigns)) word = assigns + to_string(plan.engine);
+    assign(engine_.host, plan.engine.host, plan);
+    assign(engine_.port, std::to_string(plan.engine.port), plan);
+    assign(engine_.address, to_string(plan.engine), plan);
+    const std::string former = host_and_port().first;
+    for (const std::string& flag : engine_.binding.inherited_by) {
+      if (!is_given(flag) && !former.empty() && former != plan.engine.host)
+        assign({.flags = {flag}}, former, plan);
     }
   }
 
  private:
-  KnownCommand(Engine engine, Words program, Words arguments, const InPlaceHost& host)
-      : engine_(std::move(engine)),
+  KnownCommand(const Profile& profile, Words program, Words arguments, const InPlaceHost& host)
+      : profile_(profile.first),
+        engine_(profile.second),
         program_(std::move(program)),
         arguments_(std::move(arguments)),
         host_(host) {
-    if (const auto file = flag_value({"--config"})) config_ = host.read_file(*file);
+    if (const auto file = flag_value(engine_.config_flags)) config_ = host.read_file(*file);
+  }
+
+  /// By a flag if there is one, since that wins over the variable.
+  static void assign(const Setting& setting, const std::string& value, InPlace& plan) {
+    if (!setting.flags.empty()) {
+      plan.command.insert(plan.command.end(), {setting.flags.front(), value});
+    } else if (!setting.variable.empty()) {
+      plan.variables[setting.variable] = value;
+      for (std::string& word : plan.command) {
+        if (word.starts_with(setting.variable + "=")) word = setting.variable + "=" + value;
+      }
+    }
+  }
+
+  [[nodiscard]] bool is_given(const std::string& flag) const {
+    return has(arguments_, flag) || !value_of({.flags = {flag}}).empty();
+  }
+
+  [[nodiscard]] std::pair<std::string, std::string> host_and_port() const {
+    if (!can_be_set(engine_.address)) return {value_of(engine_.host), value_of(engine_.port)};
+    return host_and_port_in(
+        value_of(engine_.address),
+        core::parse_address(engine_.address.otherwise).value_or(core::Address{}));
   }
 
   /// The last one wins.
@@ -157,7 +196,7 @@ class KnownCommand {
     return value;
   }
 
-  /// The YAML file of vLLM and SGLang has the flags as its top-level keys.
+  /// The file of `config_flags` has the flags as its top-level keys.
   [[nodiscard]] std::string value_of(const Setting& setting) const {
     if (const auto value = flag_value(setting.flags)) return *value;
     for (const std::string& line : split(config_, "\r\n")) {
@@ -168,32 +207,33 @@ class KnownCommand {
     return variable(setting.variable).value_or(setting.otherwise);
   }
 
-  /// The default of llama.cpp depends on its release.
+  /// A profile has no default port if that depends on the release.
   [[nodiscard]] std::string port_in_help() const {
+    if (engine_.port.flags.empty()) return "";
     Words command = program_;
     command.emplace_back("--help");
     for (const std::string& line : split(host_.output_of(command), "\r\n")) {
-      if (line.starts_with("--port ") && line.contains("(default: "))
+      if (line.starts_with(engine_.port.flags.front() + " ") && line.contains("(default: "))
         return split(line, " )").back();
     }
     return "";
   }
 
-  /// Of a name's addresses, SGLang binds all, llama.cpp the first, and the others prefer IPv4.
   [[nodiscard]] Words bound_for(const std::string& name) const {
     Words ips = spec::is_numeric(name) ? Words{name} : host_.resolve(name);
     if (!host_.has_ipv6) std::erase_if(ips, is_ipv6);
-    if (profile() != "llamacpp") std::ranges::stable_sort(ips, {}, is_ipv6);
-    if (profile() != "sglang" && !ips.empty()) ips.resize(1);
+    if (engine_.binding.names != "first") std::ranges::stable_sort(ips, {}, is_ipv6);
+    if (engine_.binding.names != "all" && !ips.empty()) ips.resize(1);
     return ips;
   }
 
-  /// The gateway's `::` also takes IPv4, as Ollama's `0.0.0.0` also takes IPv6.
+  /// The gateway's `::` also takes IPv4.
   [[nodiscard]] Result<Words> ips_of(const std::string& hosts) const {
     const Words names = split(hosts, ", ");
-    if (profile() == "ollama" && (names.empty() || spec::is_wildcard(hosts)))
+    if (engine_.binding.wildcard == "both" && (names.empty() || spec::is_wildcard(hosts)))
       return Words{host_.has_ipv6 ? "::" : "0.0.0.0"};
-    if (names.empty() || (profile() == "tgi" && !spec::is_numeric(hosts))) return Words{"0.0.0.0"};
+    if (names.empty() || (engine_.binding.names == "ignored" && !spec::is_numeric(hosts)))
+      return Words{"0.0.0.0"};
     Words ips;
     for (const std::string& name : names) {
       const Words bound = bound_for(name);
@@ -204,14 +244,15 @@ class KnownCommand {
     }
     const bool has_all_ipv6 = std::ranges::any_of(
         ips, [](const std::string& ip) { return is_ipv6(ip) && spec::is_wildcard(ip); });
-    if (!has_all_ipv6 || (ips.size() == 1 && profile() != "sglang")) return ips;
+    if (!has_all_ipv6 || (ips.size() == 1 && engine_.binding.wildcard != "own")) return ips;
     if (has(ips, "0.0.0.0")) return Words{"::"};
     return refusal(
         std::string("at `::` the engine takes only IPv6, but the gateway would also take IPv4.") +
         kNameIt);
   }
 
-  Engine engine_;
+  const std::string& profile_;
+  const spec::Engine& engine_;
   Words program_;  // up to the engine's arguments
   Words arguments_;
   const InPlaceHost& host_;
@@ -261,27 +302,27 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
     return moving::refusal(std::string("with {port}, the former port is not known.") +
                            moving::kNameIt);
   }
-  const auto known = moving::KnownCommand::find(plan.command, host);
+  const auto known = moving::KnownCommand::find(plan.command, wish.engines, host);
   if (!known && !has_placeholder) {
     return moving::refusal(
         "the command runs no known engine, so Fettle cannot move it. Write {port} for its port, in "
         "an argument or a variable, as in: fettle up --in-place --listen 127.0.0.1:8000 -- "
         "./serve --host 127.0.0.1 --port {port}");
   }
-  if (!known) {
-    if (!core::is_loopback(plan.listen.front().host)) {
-      plan.warnings.emplace_back(
-          "{port} moves only the port. Let the command listen on 127.0.0.1, or clients can "
-          "bypass the gateway.");
+  if (known) {
+    FETTLE_CHECK(known->check());
+    if (!wish.listen) {
+      FETTLE_TRY(plan.listen, known->addresses());
     }
-    return plan;
+    plan.profile = known->profile();
+    known->move(plan);
   }
-  FETTLE_CHECK(known->check());
-  if (!wish.listen) {
-    FETTLE_TRY(plan.listen, known->addresses());
+  if (!(known && known->moves_host()) && !core::is_loopback(plan.listen.front().host)) {
+    plan.warnings.push_back(
+        std::string(known ? "Its profile" : "{port}") +
+        " moves only the port. Let the command listen on 127.0.0.1, or clients can "
+        "bypass the gateway.");
   }
-  plan.profile = known->profile();
-  known->move(plan);
   return plan;
 }
 

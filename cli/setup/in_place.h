@@ -20,6 +20,7 @@
 #include "base/result.h"
 #include "cli/setup/words.h"
 #include "core/model/model.h"
+#include "spec/engines.h"
 
 namespace fettle::cli::setup {
 
@@ -31,6 +32,7 @@ struct InPlaceWish {
   Words command;
   std::uint16_t free_port = 0;          // for the engine
   std::optional<core::Address> listen;  // `--listen`, if it was given: it names the former address
+  spec::Engines engines = spec::builtin_engines();  // their profiles say how each one is moved
 };
 
 /// What a plan needs to know of the host. Each function returns nothing if it fails.

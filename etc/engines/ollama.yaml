@@ -16,6 +16,8 @@ engines:
     commands: ["ollama* serve", "ollama* start"]
     ports: [11434]
     only_http: true
+    address: {variable: OLLAMA_HOST, default: "127.0.0.1:11434"}
+    host: {wildcard: both}
     loads_on_demand: true
     probes:
       - {name: live, kind: http, path: /api/version, start_period: 15m}

@@ -14,8 +14,11 @@ engines:
     names: [sglang]
     commands: [sglang serve, sglang.launch_server]
     ports: [30000]
-    host: {flags: [--host], default: 127.0.0.1}
+    host: {flags: [--host], default: 127.0.0.1, names: all, wildcard: own}
     port: {flags: [--port], default: "30000"}
+    config_flags: [--config]
+    # Its peers must reach the bootstrap server, which listens at --host too.
+    immovable_with: [--disaggregation-mode=prefill, --disaggregation-mode=decode]
     certificate: {flags: [--ssl-certfile, --ssl_certfile]}
     probes:
       - {name: live, kind: http, path: /health, timeout: 25s, start_period: 15m}

@@ -11,7 +11,7 @@ engines:
     names: [text-embeddings]
     commands: ["text-embeddings-router*"]
     container_port: 80
-    host: {flags: [--hostname], variable: HOSTNAME, default: 0.0.0.0}
+    host: {flags: [--hostname], variable: HOSTNAME, default: 0.0.0.0, names: ignored}
     port: {flags: [--port, -p], variable: PORT, default: "3000"}
     judge_by_work: true
     probes:

@@ -12,7 +12,7 @@ engines:
     names: [text-generation]
     commands: [text-generation-launcher]
     container_port: 80
-    host: {flags: [--hostname], variable: HOSTNAME}
+    host: {flags: [--hostname], variable: HOSTNAME, names: ignored}
     port: {flags: [--port, -p], variable: PORT, default: "3000"}
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}

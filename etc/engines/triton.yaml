@@ -14,7 +14,7 @@ engines:
     names: [triton]
     commands: [tritonserver]
     ports: [8000]
-    host: {flags: [--http-address], default: 0.0.0.0}
+    host: {flags: [--http-address], default: 0.0.0.0, inherited_by: [--metrics-address]}
     port: {flags: [--http-port], default: "8000"}
     probes:
       - {name: live, kind: http, path: /v2/health/live, start_period: 15m}

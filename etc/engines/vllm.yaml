@@ -16,6 +16,8 @@ engines:
     ports: [8000]
     host: {flags: [--host], default: 0.0.0.0}
     port: {flags: [--port], default: "8000"}
+    config_flags: [--config]
+    immovable_with: [--uds]
     certificate: {flags: [--ssl-certfile, --ssl_certfile]}
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}

@@ -37,6 +37,13 @@ struct EngineSetting {
   std::string otherwise;
 };
 
+/// Which addresses an engine binds for its `host`. docs/reference/profiles.md has the words.
+struct HostBinding {
+  std::string names = "ipv4";
+  std::string wildcard = "usual";
+  std::vector<std::string> inherited_by;  // flags whose default is that host
+};
+
 struct Engine {
   std::vector<core::ProbeSpec> probes;  // a service may add to them, and change those it names
   std::string title;
@@ -50,6 +57,10 @@ struct Engine {
   bool only_http = false;             // at all its ports, but for `other_ports`
   std::vector<std::uint16_t> other_ports;
   EngineSetting host, port, certificate;
+  EngineSetting address;  // host and port in one value
+  HostBinding binding;
+  std::vector<std::string> config_flags;    // name a YAML file with flags as its keys
+  std::vector<std::string> immovable_with;  // `--flag`, or `--flag=VALUE`
   bool loads_on_demand = false;
   bool judges_work = false;        // the default of its services
   std::vector<std::string> paths;  // that the gateway passes

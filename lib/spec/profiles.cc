@@ -54,11 +54,17 @@ void take_plain_keys(Reader& reader, Engine& engine) {
   take("other_ports", engine.other_ports, ports_in);
   for (const auto& [name, setting] : {std::pair("host", &engine.host),
                                       {"port", &engine.port},
+                                      {"address", &engine.address},
                                       {"certificate", &engine.certificate}}) {
     take(name + std::string(".flags"), setting->flags, core::list_option);
     take(name + std::string(".variable"), setting->variable, core::text_option);
     take(name + std::string(".default"), setting->otherwise, core::text_option);
   }
+  take("host.names", engine.binding.names, core::text_option);
+  take("host.wildcard", engine.binding.wildcard, core::text_option);
+  take("host.inherited_by", engine.binding.inherited_by, core::list_option);
+  take("config_flags", engine.config_flags, core::list_option);
+  take("immovable_with", engine.immovable_with, core::list_option);
   take("loads_on_demand", engine.loads_on_demand, core::flag_option);
   take("judge_by_work", engine.judges_work, core::flag_option);
   take("paths", engine.paths, core::list_option);
@@ -108,9 +114,21 @@ const std::vector<core::OptionSpec>& profile_keys() {
       texts("host.flags", "the flags that set its address, for `--in-place`"),
       {.name = "host.variable", .doc = "the variable that does"},
       {.name = "host.default", .doc = "the address without either"},
+      {.name = "host.names",
+       .doc = "which addresses of a name it binds; default: ipv4",
+       .words = {"ipv4", "first", "all", "ignored"}},
+      {.name = "host.wildcard",
+       .doc = "which IP versions `0.0.0.0` and `::` take; default: usual",
+       .words = {"usual", "both", "own"}},
+      texts("host.inherited_by", "the flags of other listeners whose default is its address"),
       texts("port.flags", "the same for its port"),
       {.name = "port.variable", .doc = "the variable that sets its port"},
       {.name = "port.default", .doc = "the port without either; default: as its `--help` says"},
+      texts("address.flags", "the flags that set both, as HOST:PORT"),
+      {.name = "address.variable", .doc = "the variable that sets both"},
+      {.name = "address.default", .doc = "HOST:PORT without either"},
+      texts("config_flags", "the flags that name a YAML file with more flags as its keys"),
+      texts("immovable_with", "each `--flag` or `--flag=VALUE` with which `--in-place` refuses"),
       texts("certificate.flags", "the flags that turn on HTTPS, which `--in-place` refuses"),
       {.name = "certificate.variable", .doc = "the variable that does"},
       flag("loads_on_demand", "it loads the model that a request names"),

@@ -7,6 +7,15 @@
 
 namespace fettle::cli::setup::in_place_test {
 
+constexpr const char* kOwnProfiles = R"(version: 2
+engines:
+  - {name: ocr, commands: [ocr.py], host: {variable: H}, port: {variable: P, default: "9400"},
+     probes: [{name: port, kind: tcp}]}
+  - {name: web, commands: [web], address: {flags: [--bind, -b], default: "127.0.0.1:8000"},
+     probes: [{name: port, kind: tcp}]}
+  - {name: tts, commands: [tts], port: {flags: [-p]}, probes: [{name: port, kind: tcp}]}
+)";
+
 /// `line` is as in a shell, with its variables first.
 Result<InPlace> plan_of(const std::string& line, const std::string& listen = "", bool ipv6 = true) {
   InPlaceHost host{
@@ -29,7 +38,8 @@ Result<InPlace> plan_of(const std::string& line, const std::string& listen = "",
     const Words parts = setup::split(words.front(), "=");
     host.environment[parts.front()] = parts.back();
   }
-  return plan_in_place({words, 5555, core::parse_address(listen)}, host);
+  static const spec::Engines kEngines = spec::engines_with({"own.yaml", kOwnProfiles});
+  return plan_in_place({words, 5555, core::parse_address(listen), kEngines}, host);
 }
 
 std::string moved(const std::string& line, const std::string& listen = "") {
@@ -56,6 +66,13 @@ TEST(InPlace, TheGatewayGetsTheAddressesThatTheEngineWouldBind) {
       {"vllm serve --port=82 --config a.yaml", "10.0.0.1:82"},
       {"python -m sglang.launch_server --host localhost", "127.0.0.1:30000, [::1]:30000"},
       {"HOSTNAME=gpu1 text-generation-launcher -p 80", "0.0.0.0:80"},
+      {"HOSTNAME=localhost text-embeddings-router", "0.0.0.0:3000"},
+      {"HOSTNAME=10.0.0.1 text-embeddings-router", "10.0.0.1:3000"},
+      {"llama serve --host localhost", "[::1]:9931"},
+      {"sglang serve --disaggregation-mode null", "127.0.0.1:30000"},
+      {"H=10.0.0.1 python ocr.py", "10.0.0.1:9400"},
+      {"web", "127.0.0.1:8000"},
+      {"web -b :81", "0.0.0.0:81"},
       {"tritonserver", "0.0.0.0:8000"}};
   for (const auto& [line, addresses] : cases) {
     const auto plan = plan_of(line);
@@ -70,6 +87,21 @@ TEST(InPlace, AKnownEngineMovesToLoopbackByItsFlagOrVariable) {
             "conda run -p e vllm serve m -q awq --host 127.0.0.1 --port 5555");
   EXPECT_EQ(moved("env OLLAMA_HOST=:1 ollama serve"),
             "OLLAMA_HOST=127.0.0.1:5555 env OLLAMA_HOST=127.0.0.1:5555 ollama serve");
+}
+
+TEST(InPlace, AListenerThatFollowsTheHostStaysWhereItWas) {
+  EXPECT_EQ(moved("tritonserver --http-address=10.0.0.1"),
+            "tritonserver --http-address 127.0.0.1 --http-port 5555 --metrics-address 10.0.0.1");
+  EXPECT_TRUE(moved("tritonserver").ends_with("--metrics-address 0.0.0.0"));
+  EXPECT_TRUE(moved("tritonserver --metrics-address=::1").ends_with("--http-port 5555"));
+}
+
+TEST(InPlace, AnOperatorsProfileMovesItsServer) {
+  EXPECT_EQ(moved("python ocr.py"), "H=127.0.0.1 P=5555 python ocr.py");
+  EXPECT_EQ(moved("web -b :81 app"), "web app --bind 127.0.0.1:5555");
+  EXPECT_EQ(moved("tts -p 1"), "tts -p 5555");
+  EXPECT_TRUE(plan_of("tts -p 1")->warnings.back().contains("bypass"));
+  EXPECT_FALSE(plan_of("web -b :81")->warnings.back().contains("bypass"));
 }
 
 TEST(InPlace, AnyOtherCommandMovesByThePlaceholder) {
@@ -93,6 +125,9 @@ TEST(InPlace, WhatCannotBeMovedIsRefusedWithItsCause) {
       {"llama-server --port 0", "port `0` is no number"},
       {"llama-server --host /run/a.sock", "unix socket"},
       {"llama serve --host 127.0.0.1,::", "only IPv6"},
+      {"sglang serve --host ::", "only IPv6"},
+      {"sglang serve --disaggregation-mode prefill", "with --disaggregation-mode=prefill"},
+      {"vllm serve --uds /run/a", "with --uds"},
       {"vllm serve --ssl-certfile c", "HTTPS"},
       {"vllm serve --host nowhere", "`nowhere` has no address"},
       {"vllm serve --config b.yaml", "b.yaml cannot be read"}};
