@@ -77,6 +77,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "markdown is for one incident: fettle incidents ID --output markdown\n");
     return kExitBadUsage;
   }
+  resolve_names_before_act(chosen);
   prefer_member_of_up(app, chosen);
   return chosen.act();
 }

@@ -38,6 +38,7 @@ struct TestOptions {
 };
 struct NodeOptions {
   std::string node;
+  std::string for_user;  // its name in messages
   std::string reason;
   bool force = false;
   bool no_wait = false;

@@ -9,13 +9,25 @@
 
 #include "cli/commands/access.h"
 #include "cli/commands/commands.h"
+#include "cli/commands/names.h"
 #include "cli/commands/release.h"
 #include "spec/forms.h"
 
 namespace fettle::cli {
 
+struct NameArgument {
+  std::string* name = nullptr;
+  Takes takes = Takes::Node;
+};
+
 /// The chosen verb and its options. They live as long as the program.
 struct Chosen {
+  /// For a verb's callback: `name` is an argument that names an engine, and may be empty. It picks
+  /// among several `fettle up`, and is resolved in place before the act. `node.for_user` then has
+  /// the name to print.
+  void takes(std::string& name, Takes what);
+
+  std::vector<NameArgument> names;
   Common common;
   std::function<int()> act;
   std::vector<std::string> after_dashes;  // of `fettle up`
@@ -47,6 +59,9 @@ struct Chosen {
   TlsOptions tls;
 };
 
+inline constexpr const char* kOneEngineHelp =
+    "a node, or a service with one node; default: the only engine";
+
 /// For transform(): the canonical spelling of one of `words`. Other values stay, for a later check.
 inline std::function<std::string(std::string)> spelled_as(std::vector<std::string> words) {
   return [words = std::move(words)](const std::string& text) {
@@ -77,6 +92,9 @@ inline CLI::Validator address_or_url(spec::Scheme scheme) {
 // verbs_help.cc
 /// Call it after all verbs are added: a later one would inherit the layout of the top help.
 void arrange_help(CLI::App& app);
+
+// verbs_names.cc
+void resolve_names_before_act(Chosen& chosen);
 
 // verbs_setup.cc
 void add_setup(CLI::App& app, Chosen& chosen);

@@ -7,10 +7,11 @@ namespace fettle::cli {
 void add_acts(CLI::App& app, Chosen& chosen) {
   const auto on_node = [&](const char* name, const char* help, auto act) {
     auto* command = app.add_subcommand(name, help);
-    command->add_option("node", chosen.node.node, "the node")->required();
+    command->add_option("node", chosen.node.node, kOneEngineHelp);
     command->add_option("--reason", chosen.node.reason, "for the journal");
     command->add_flag("--no-wait", chosen.node.no_wait, "do not wait for the run to end");
     command->callback([&chosen, act] {
+      chosen.takes(chosen.node.node, Takes::Node);
       chosen.act = [&chosen, act] { return act(chosen.common, chosen.node); };
     });
     return command;
@@ -51,18 +52,23 @@ void add_acts(CLI::App& app, Chosen& chosen) {
       ->capture_default_str();
   freeze->add_option("--reason", chosen.freeze.reason, "shown everywhere");
   freeze->add_option("--service", chosen.freeze.service, "only this one");
-  freeze->callback([&] { chosen.act = [&] { return cli::freeze(chosen.common, chosen.freeze); }; });
+  freeze->callback([&] {
+    chosen.takes(chosen.freeze.service, Takes::ServiceFilter);
+    chosen.act = [&] { return cli::freeze(chosen.common, chosen.freeze); };
+  });
   auto* unfreeze = app.add_subcommand("unfreeze", "end a freeze");
   unfreeze->add_option("--service", chosen.freeze.service, "only this one");
-  unfreeze->callback(
-      [&] { chosen.act = [&] { return cli::unfreeze(chosen.common, chosen.freeze); }; });
+  unfreeze->callback([&] {
+    chosen.takes(chosen.freeze.service, Takes::ServiceFilter);
+    chosen.act = [&] { return cli::unfreeze(chosen.common, chosen.freeze); };
+  });
 }
 
 void add_repairs(CLI::App& app, Chosen& chosen) {
   auto* restart =
       app.add_subcommand("restart", "restart nodes one at a time, without lost requests or alerts");
-  restart->add_option("names", chosen.restart.names, "nodes, or services for all of their nodes")
-      ->required();
+  restart->add_option("names", chosen.restart.names,
+                      "nodes, or services for all of their nodes; default: the only engine");
   restart->add_option("--reason", chosen.restart.reason, "for the journal");
   restart->add_flag("--force", chosen.restart.force,
                     "even the last node in service, one that might not start again, or without a "
@@ -70,21 +76,29 @@ void add_repairs(CLI::App& app, Chosen& chosen) {
   restart->add_flag("--cut-requests", chosen.restart.cut_requests,
                     "even without a load balancer: aborts requests, but keeps all other guards");
   restart->add_flag("--no-wait", chosen.restart.no_wait, "do not wait for it to end");
-  restart->callback(
-      [&] { chosen.act = [&] { return cli::restart(chosen.common, chosen.restart); }; });
+  restart->callback([&] {
+    if (chosen.restart.names.empty()) chosen.restart.names.emplace_back();
+    for (std::string& name : chosen.restart.names) chosen.takes(name, Takes::NodeOrService);
+    chosen.act = [&] { return cli::restart(chosen.common, chosen.restart); };
+  });
   auto* accept = app.add_subcommand("accept", "accept other results after a change of the model");
-  accept->add_option("name", chosen.accept.name, "a node, or a service for all of its nodes")
-      ->required();
+  accept->add_option("name", chosen.accept.name,
+                     "a node, or a service for all of its nodes; default: the only engine");
   accept->add_option("--reason", chosen.accept.reason, "for the journal");
-  accept->callback([&] { chosen.act = [&] { return cli::accept(chosen.common, chosen.accept); }; });
+  accept->callback([&] {
+    chosen.takes(chosen.accept.name, Takes::NodeOrService);
+    chosen.act = [&] { return cli::accept(chosen.common, chosen.accept); };
+  });
   auto* run = app.add_subcommand("run", "start a playbook for a node");
   run->add_option("playbook", chosen.playbook.playbook, "its name in the spec")->required();
-  run->add_option("--node", chosen.playbook.node, "the node")->required();
+  run->add_option("--node", chosen.playbook.node, kOneEngineHelp);
   run->add_option("--reason", chosen.playbook.reason, "for the journal");
   run->add_flag("--no-wait", chosen.playbook.no_wait, "do not wait for it to end");
   run->add_flag("--dry-run", chosen.playbook.dry_run, "only show what it would do now");
-  run->callback(
-      [&] { chosen.act = [&] { return cli::run_playbook(chosen.common, chosen.playbook); }; });
+  run->callback([&] {
+    chosen.takes(chosen.playbook.node, Takes::Node);
+    chosen.act = [&] { return cli::run_playbook(chosen.common, chosen.playbook); };
+  });
 }
 
 void add_rollouts(CLI::App& app, Chosen& chosen) {
@@ -123,6 +137,7 @@ void add_drills(CLI::App& app, Chosen& chosen) {
     command->add_option("--reason", chosen.drill.reason, "for the journal");
     command->callback([&chosen, name] {
       chosen.drill.verb = name;
+      chosen.takes(chosen.drill.node, Takes::NodeFilter);
       chosen.act = [&chosen] { return cli::steer_drill(chosen.common, chosen.drill); };
     });
     return command;
@@ -159,18 +174,22 @@ void add_silences(CLI::App& app, Chosen& chosen) {
   auto* silence = app.add_subcommand("silence", "suppress alerts for nodes and services");
   silence->require_subcommand(1);
   auto* add = silence->add_subcommand("add", "suppress alerts; repairs continue");
-  add->add_option("name", chosen.silence.name, "a node or a service; node/NAME if it is both")
-      ->required();
+  add->add_option("name", chosen.silence.name,
+                  "a node or a service; node/NAME if it is both; default: the only engine");
   add->add_option("--for", chosen.silence.length, "how long, at most 30d")
       ->type_name("DURATION")
       ->required();
   add->add_option("--reason", chosen.silence.reason, "shown everywhere");
-  add->callback(
-      [&] { chosen.act = [&] { return cli::silence_add(chosen.common, chosen.silence); }; });
+  add->callback([&] {
+    chosen.takes(chosen.silence.name, Takes::NodeOrService);
+    chosen.act = [&] { return cli::silence_add(chosen.common, chosen.silence); };
+  });
   auto* remove = silence->add_subcommand("remove", "end a silence");
-  remove->add_option("name", chosen.silence.name, "the node or service")->required();
-  remove->callback(
-      [&] { chosen.act = [&] { return cli::silence_remove(chosen.common, chosen.silence); }; });
+  remove->add_option("name", chosen.silence.name, "the node or service; default: the only engine");
+  remove->callback([&] {
+    chosen.takes(chosen.silence.name, Takes::NodeOrService);
+    chosen.act = [&] { return cli::silence_remove(chosen.common, chosen.silence); };
+  });
   silence->add_subcommand("list", "list silences and their ends")->callback([&] {
     chosen.act = [&] { return cli::show(chosen.common, "/v1/silences", cli::print_silences); };
   });

@@ -8,6 +8,7 @@
 #include "cli/setup/plan.h"
 #include "cli/up/folder.h"
 #include "cli/up/sentences.h"
+#include "cli/up/stored.h"
 #include "cli/up/up.h"
 #include "cli/verbs/verbs.h"
 #include "io/loop/files.h"
@@ -57,6 +58,20 @@ Result<std::vector<up::Paths>> members_of_up(const std::string& name, bool shows
   FETTLE_TRY(const up::Paths paths, up::paths_of_name(name));
   return fail(Code::Unreachable,
               "No `fettle up --name " + name + "` of yours runs." + how_to_see_why(paths));
+}
+
+/// The running `fettle up --name` whose engine has that name. One without a name comes first.
+std::string up_name_of_engine(const std::string& engine) {
+  if (up::holder_of(up::paths_of_user())) {
+    const auto services = read_services({.socket = up::paths_of_user().socket()});
+    if (services && has_name(*services, engine)) return "";
+  }
+  for (const up::Paths& one : up::paths_of_all_names()) {
+    const auto record = up::read_record(one);
+    if (up::holder_of(one) && (one.name == engine || (record && record->server.name == engine)))
+      return one.name;
+  }
+  return "";
 }
 
 /// A good report on `shown` must not pass for one on all of the user's engines.
@@ -178,6 +193,8 @@ void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
   }
   const bool shows_all =
       app.got_subcommand("status") && !chosen.check && chosen.common.format == Format::Table;
+  if (!is_named && !chosen.names.empty())
+    chosen.up_name = up_name_of_engine(*chosen.names.front().name);
   const auto members = members_of_up(chosen.up_name, shows_all);
   if (!members) {
     chosen.act = [error = members.error()] { return say(error); };

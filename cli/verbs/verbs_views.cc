@@ -39,6 +39,8 @@ static void add_requests(CLI::App& app, Chosen& chosen) {
       ->type_name("N")
       ->capture_default_str();
   requests->callback([&chosen, options] {
+    chosen.takes(options->service, Takes::ServiceFilter);
+    chosen.takes(options->node, Takes::NodeFilter);
     chosen.act = [&chosen, options] { return show_requests(chosen.common, *options); };
   });
 }
@@ -61,6 +63,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
     command->add_option("id", chosen.id, "only this one, in full")
         ->type_name(std::string_view(verb) == "nodes" ? "NODE" : "ID");
     command->callback([&chosen, verb, all, one] {
+      if (std::string_view(verb) == "nodes") chosen.takes(chosen.id, Takes::NodeFilter);
       chosen.act = [&chosen, verb, all, one] {
         const std::string path = std::string("/v1/") + verb;
         if (chosen.common.format == cli::Format::Markdown) {
@@ -78,8 +81,9 @@ void add_views(CLI::App& app, Chosen& chosen) {
 
   auto* why =
       app.add_subcommand("why", "show which repair a node would get now, and what blocks it");
-  why->add_option("node", chosen.id, "the node")->required();
+  why->add_option("node", chosen.id, kOneEngineHelp);
   why->callback([&] {
+    chosen.takes(chosen.id, Takes::Node);
     chosen.act = [&] {
       const int code = cli::show(chosen.common, "/v1/nodes/" + fettle::url_part(chosen.id) + "/why",
                                  cli::print_why);
@@ -164,7 +168,10 @@ void add_slo(CLI::App& app, Chosen& chosen) {
   slo->add_option("service", chosen.slo.service, "only this one");
   slo->add_option("--window", chosen.slo.window, "the period, such as 7d; default: `slo.window`")
       ->type_name("DURATION");
-  slo->callback([&] { chosen.act = [&] { return cli::show_slo(chosen.common, chosen.slo); }; });
+  slo->callback([&] {
+    chosen.takes(chosen.slo.service, Takes::ServiceFilter);
+    chosen.act = [&] { return cli::show_slo(chosen.common, chosen.slo); };
+  });
 }
 
 }  // namespace fettle::cli
