@@ -48,6 +48,7 @@ Status start_service(const Common& common) {
                 "systemd does not run on this host. Start the daemon yourself: "
                 "fettled --config /etc/fettle/fettled.yaml");
   }
+  unlink(kUninstalledMark);
   FETTLE_CHECK(run_system_program({"systemctl", "enable", "fettled"}));
   FETTLE_CHECK(run_system_program({"systemctl", "restart", "fettled"}));
   Client client({.socket = common.socket});

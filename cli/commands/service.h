@@ -9,6 +9,10 @@
 
 namespace fettle::cli {
 
+/// `fettle uninstall` has moved engines away from the addresses in the spec, so fettled would
+/// restart them in vain. While this file exists, package/postinst does not start it.
+inline constexpr const char* kUninstalledMark = "/etc/fettle/uninstalled";
+
 /// Enables fettled and starts it. A running one is restarted, so it reads its files again. Returns
 /// once /readyz at `common.socket` says that a leader is known, or with Timeout after 90 s.
 Status start_service(const Common& common);

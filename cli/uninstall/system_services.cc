@@ -19,9 +19,6 @@ namespace fettle::cli::uninstall {
 namespace {
 
 constexpr const char* kDaemonUnit = "fettled.service";
-/// The configuration still has the moved engines' addresses, so fettled would restart them in vain.
-/// With this file, package/postinst does not start it.
-constexpr const char* kOutdatedMark = "/etc/fettle/uninstalled";
 
 bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 
@@ -37,6 +34,7 @@ spec::MemberFile host_configuration() {
       .member.value_or(spec::MemberFile{});
 }
 
+/// It avoids a reload of systemd, which can take GPUs from containers.
 Step stop_step(const std::string& unit, bool disables) {
   return {(disables ? "Stop and disable " : "Stop ") + unit, [=]() -> Status {
             if (exists("/run/systemd/system"))
@@ -61,8 +59,8 @@ Status give_traffic_back(const std::string& data_dir) {
 Status give_addresses_back() {
   constexpr mode_t kReadable = 0644;
   std::ignore = io::write_file_atomic(  // it fails if the configuration is gone too
-      kOutdatedMark, "The engines were moved back. To watch them again: fettle setup --in-place\n",
-      kReadable);
+      kUninstalledMark,
+      "The engines were moved back. To watch them again: fettle setup --in-place\n", kReadable);
   setup::Words report;
   Status restored = setup::restore_units(report);
   for (const std::string& line : report) std::puts(printable(line).c_str());

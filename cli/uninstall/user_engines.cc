@@ -23,6 +23,14 @@ std::string plain_command(const up::PlainEngine& plain) {
   return "cd " + shell_word(plain.folder) + " && " + up::shown_command(plain.command, "");
 }
 
+std::string plain_unit_note(const std::string& name) {
+  const std::string unit = up::unit_of_name(name);
+  return unit +
+         " runs its engine without Fettle from its next start. To switch now: systemctl --user "
+         "restart " +
+         unit;
+}
+
 std::string dead_unit_note(const std::string& name) {
   const std::string unit = up::unit_of_name(name);
   return "WARNING: " + unit + " cannot start again without Fettle. To stop it: systemctl --user " +
@@ -96,10 +104,8 @@ void add_own_engines(const std::string& name, Removal& removal) {
 
 void note_own_engines(Removal& removal) {
   for (const up::InstalledEngine& engine : up::installed_engines()) {
-    const std::string unit = up::unit_of_name(engine.paths.name);
     if (engine.outlasts_program) {
-      removal.notes.push_back(unit + " runs its engine without Fettle from its next start. To " +
-                              "switch now: systemctl --user restart " + unit);
+      removal.notes.push_back(plain_unit_note(engine.paths.name));
       continue;
     }
     removal.notes.push_back(dead_unit_note(engine.paths.name));

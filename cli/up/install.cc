@@ -186,9 +186,10 @@ std::vector<InstalledEngine> installed_engines() {
     const std::string unit = io::read_file(unit_file(name), spec::kFileBytesMax).value_or("");
     if (!unit.empty() && !unit.starts_with(kUnitHeading)) continue;
     if (const std::string home = state_home_in(unit); !home.empty())
-      paths->folder = home + "/fettle/" + name;
+      paths->folder = std::filesystem::path(home) / "fettle" / name;
     InstalledEngine engine{.paths = *paths, .outlasts_program = outlasts_program(unit)};
-    if (const auto stored = read_installation(*paths)) engine.plain = plain_engine_of(*stored);
+    const auto stored = read_installation(*paths);
+    if (stored && !stored->options.after_dashes.empty()) engine.plain = plain_engine_of(*stored);
     if (!unit.empty() || engine.plain) all.push_back(std::move(engine));
   }
   return all;

@@ -35,10 +35,12 @@ bool is_shell_name(const std::string& name) {
 std::string start_line(const std::string& program, const std::string& name) {
   std::string argument;
   for (const char c : unit_word(program)) argument.append(c == '$' ? 2 : 1, c);
-  return R"(ExecStart=/bin/sh -c 'if [ -e "$$0" ] || [ ! -d "$${0%%/*}" ]; then exec "$$0" up --name )" +
-         name + R"(; fi; echo "Fettle was removed, so nothing watches this engine."; )" +
-         R"(exec /bin/sh "$$XDG_STATE_HOME/fettle/)" + name + std::string(kScriptName) + "\"' " +
-         argument;
+  const std::string script = "$$XDG_STATE_HOME/fettle/" + name + std::string(kScriptName);
+  return R"(ExecStart=/bin/sh -c 'if [ -e "$$0" ] || [ ! -d "$${0%%/*}" ]; )"
+         R"(then exec "$$0" up --name )" +
+         name +
+         R"(; fi; echo "Fettle was removed, so nothing watches this engine."; exec /bin/sh ")" +
+         script + "\"' " + argument;
 }
 
 }  // namespace

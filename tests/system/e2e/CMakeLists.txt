@@ -72,7 +72,7 @@ quick_part(page "^a viewer signs in")
 quick_part(playbook_tests "^a test that fails says")
 quick_part(restart "^an operator's restart")
 quick_part(two_boxes "^an agent's operator")
-quick_part(up_unattended "^failing starts|^two names|^status hides|^a new model|^a script|^no restart|^a removed folder")
+quick_part(up_unattended "^failing starts|^two names|^status hides|^uninstall|^a new model|^a script|^no restart|^a removed folder")
 quick_part(warning_signs "^the probe system|^a full disk")
 
 fettle_mostly_waits(e2e_two_boxes_quick e2e_unit_kinds)

@@ -64,7 +64,7 @@ describe('a WebSocket', { concurrency: true }, () => {
 });
 
 describe('a transparent service', { concurrency: true }, () => {
-  story('keeps Host and a local proxy's headers, and adds only the client, at each address', TRANSPARENT, async (site) => {
+  story('keeps Host and the headers of a local proxy, and adds only the client, at each address', TRANSPARENT, async (site) => {
     await site.configure({ transparent: true, also_listen: [`127.0.0.2:${site.port}`] });
     const headers = { host: 'gpu1', 'x-real-ip': 'a', 'x-forwarded-proto': 'https' };
     for (const host of ['127.0.0.1', '127.0.0.2']) {

@@ -104,6 +104,18 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
       assert.deepStrictEqual(await host.show('ActiveState', 'MainPID'), before);
     });
 
+    await t.test('`fettle uninstall` asks, stops and disables it, and keeps its data', async () => {
+      assert.match(await host.run('fettle', 'uninstall', '--dry-run'), /Stop and disable fettled/);
+      await assert.rejects(host.run('fettle', 'uninstall'), /Pass --yes/);
+      assert.ok(serves(await host.show(...STATE)));
+      await host.run('fettle', 'uninstall', '--yes');
+      assert.strictEqual(await host.run('sh', '-c', 'systemctl is-active fettled; systemctl is-enabled fettled || true'), 'inactive\ndisabled\n');
+      assert.match(await host.run('fettle', 'uninstall'), /^Nothing is installed/);
+      await host.run('systemctl', 'enable', '--now', 'fettled');
+      await host.until('it serves again', SOON_MS, STATE, serves);
+      assert.match(await host.run('fettle', 'kv', 'get', 'kept'), /by every upgrade/);
+    });
+
     await t.test('removed, it is stopped, and its files and data stay', async () => {
       await host.run('dpkg', '-r', 'fettle');
       const names = await host.run('sh', '-c', 'cat /proc/[0-9]*/comm');

@@ -1,5 +1,5 @@
 // A month of an ordinary user on a booted host, by the commands of docs/guide/unattended.md, with real Ollama and
-// llama.cpp: a reboot with a late model, a hang, a new model, an edited file and a new package.
+// llama.cpp: a reboot with a late model, a hang, a new model, an edited file, a new package and its removal.
 // The host has no logind, so the test starts the user's systemd, as lingering would.
 'use strict';
 
@@ -137,8 +137,14 @@ async function liveMonth(box, report) {
     assert.ok(slo.by_time.outages >= outages && slo.by_time.gateway_down_ms > 0 && slo.faults.count === 1, JSON.stringify(slo));
   }
 
-  for (const output of installed) await box.sh(`${/To undo +(.*)/.exec(output)[1]} --yes`);
-  assert.strictEqual(await box.sh('find .config -name "fettle*"; pgrep -u alice "fettle|llama|engine" || true'), '');
+  assert.match(await box.host.run('fettle', 'uninstall'), /alice: fettle-up-chat.service stays/);
+  const [, plain] = /without Fettle: (.*)/.exec(await box.sh(`${/To undo +(.*)/.exec(installed[1])[1]} --yes`));
+  assert.strictEqual(await box.sh('find .config -name "*code*"; pgrep -f "[n]ew.gguf" || true'), '');
+  await box.sh(`cd /; KEY= setsid ${plain} >/dev/null 2>&1 </dev/null &`);
+  await box.responds('code');
+  await box.sh(/alice: fettle-up-chat.*To switch now: (.*)/.exec(await box.host.run('dpkg', '-P', 'fettle'))[1]);
+  await box.responds('chat');
+  assert.strictEqual(await box.sh('pgrep -u alice fettle || true'), '');
 }
 
 test('a month under `fettle up --install`', { skip, timeout: 5 * WITHIN_MS }, (t) => Scene.play(async (scene) => {

@@ -7,6 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const {setTimeout: pause} = require('node:timers/promises');
 const {eventually} = require('../../support/js/eventually.js');
+const {runToEnd} = require('../../support/js/processes.js');
 const {freePort} = require('../../support/js/scene.js');
 const {WAIT_MS, story} = require('../../support/js/up_user.js');
 
@@ -149,6 +150,28 @@ story('status hides no name, beside a `fettle up` without one', async (user) => 
   await shows(user, ['status', '--check'], /This leaves out chat\. For that, add --name chat/);
   assert.doesNotMatch(await user.fettle(0, ['--name', 'chat', 'status']), /code|inference/);
   assert.doesNotMatch(await user.fettle(0, ['nodes']), /chat/);
+});
+
+story('uninstall leaves a private script that runs the plain engine', async (user) => {
+  const folder = path.join(user.env.XDG_STATE_HOME, 'fettle/plain');
+  const {uid, gid} = fs.statSync(user.home);
+  fs.mkdirSync(folder, {recursive: true});
+  fs.chmodSync(folder, 0o700);
+  fs.chownSync(folder, uid, gid);
+  const secret = 'it\'s $HOME\n';
+  fs.writeFileSync(path.join(folder, 'installed.json'), JSON.stringify({
+    command: ['sh', '-c', 'echo "$PWD $WORD $0"', '{port}', '--api-key', 'hidden'],
+    folder: user.home, environment: {WORD: secret}, in_place: true, listen: '8001'}));
+  Object.assign(user.env, {HOME: user.home, XDG_RUNTIME_DIR: user.home});  // no systemd is there
+  const uninstall = ['uninstall', '--name', 'plain'];
+  assert.match(await user.fettle(2, uninstall), /Pass --yes/);
+  const said = await user.fettle(0, [...uninstall, '--yes']);
+  assert.match(said, /runs: cd .* 8001 --api-key/);
+  assert.doesNotMatch(said, /hidden|HOME/);
+  const [, script] = /without Fettle: sh (.*)/.exec(said);
+  assert.strictEqual(fs.statSync(script).mode & 0o077, 0);
+  assert.strictEqual(await runToEnd('sh', [script]), `${user.home} ${secret} 8001\n`);
+  assert.match(await user.fettle(4, uninstall), /Nothing is installed as plain/);
 });
 
 story('a new model and key are learned, and an edited file is reloaded', async (user) => {
