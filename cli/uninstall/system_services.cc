@@ -93,7 +93,8 @@ void add_system_services(bool package_goes, Removal& removal) {
   if (has_gateway) removal.steps.push_back(stop_step(setup::kGatewayUnit, disables));
   if (!moved.empty()) {
     removal.steps.push_back({"Remove Fettle's drop-in from " + joined(moved) +
-                                 ", reload systemd, and restart each engine at its own address",
+                                 ", and restart each engine at its own address. The "
+                                 "`daemon-reload` can take GPUs from running containers",
                              give_addresses_back});
   } else if (has_gateway) {
     removal.notes.emplace_back("Send the gateway's clients to the engines' own addresses.");

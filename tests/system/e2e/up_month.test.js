@@ -49,6 +49,7 @@ class Machine {
   async reboot() {
     const { host } = this;
     await host.run('systemctl', 'stop', 'user@4242');
+    await host.run('sleep', '3'); // a test host can boot in less than the shortest downtime that counts
     assert.deepStrictEqual(await this.alerts(), []);
     await this.boot((home) => runToEnd('cp', ['-a', `/proc/${host.pid}/root${HOME}`, home], WITHIN_MS));
   }
