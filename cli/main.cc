@@ -79,5 +79,6 @@ int main(int argc, char** argv) {
   }
   resolve_names_before_act(chosen);
   prefer_member_of_up(app, chosen);
+  explain_absent_fettled(app, chosen);
   return chosen.act();
 }

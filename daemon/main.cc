@@ -11,6 +11,7 @@
 #include "daemon/look_around.h"
 #include "daemon/member.h"
 #include "daemon/recovery.h"
+#include "daemon/stored_reader.h"
 #include "io/loop/service.h"
 #include "io/net/whereabouts.h"
 #include "manual/describe.h"
@@ -74,6 +75,15 @@ int recover(const fettle::daemon::MemberFiles& files, const fettle::daemon::Reco
   return 0;
 }
 
+/// Only for `fettle` (cli/commands/stored_history.h): a line with status and time, then the body.
+int print_stored(const std::string& data_dir, const std::string& target) {
+  const auto read = fettle::daemon::read_stored(data_dir, target);
+  if (!read) return say(read.error());
+  std::printf("%d %s\n%s", read->response.status, std::to_string(read->as_of.ms).c_str(),
+              read->response.body.c_str());
+  return 0;
+}
+
 int run(fettle::daemon::MemberFiles files) {
   for (const std::string& note : files.notes) daemon_log::warn(note);
   for (const auto& one : files.unresolved.errors) daemon_log::warn("spec: " + to_string(one));
@@ -124,6 +134,8 @@ int main(int argc, char** argv) {
   if (argc == 2 && argv[1] == fettle::probes::kNvmlReaderArgument) {
     fettle::probes::run_nvml_reader();
   }
+  if (argc == 4 && argv[1] == std::string_view("--read-stored"))
+    return print_stored(argv[2], argv[3]);
   CLI::App app("fettled: the self-healing watchdog for AI service nodes");
   std::string config = "/etc/fettle/fettled.yaml";
   bool only_check = false;

@@ -178,6 +178,7 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
       return true;
     });
   }
+  const std::string path = request.path;
   std::optional<io::HttpResult> result;
   connection.request(where, std::move(request), timeout, [&](io::HttpResult answered) {
     result = std::move(answered);
@@ -187,8 +188,15 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
   if (auto* answer = std::get_if<io::HttpAnswer>(&*result)) return std::move(*answer);
   const std::string name = daemon_.server.empty() ? daemon_.socket : daemon_.server;
   const auto& failure = std::get<io::HttpFailure>(*result);
-  return fail(Code::Unreachable,
-              "no response from fettled at " + name + ": " + failure.text + advice_on(failure));
+  if (name == Daemon{}.socket && failure.text.contains("permission denied"))
+    return fail(Code::Unreachable, kNoAccessToSystem);
+  const Error error{Code::Unreachable, "no response from fettled at " + name + ": " + failure.text +
+                                           advice_on(failure)};
+  const bool is_absent =
+      failure.text.contains("no such file") || failure.text.contains("connection refused");
+  if (is_absent && daemon_.server.empty() && daemon_.when_absent)
+    return daemon_.when_absent(name, path, error);
+  return std::unexpected(error);
 }
 
 Result<ordered_json> Client::get(const std::string& path) {

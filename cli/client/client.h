@@ -25,7 +25,15 @@ struct Daemon {
   std::string token;    // in the place of the file
   std::string ca_file;  // of a server that the token's pin does not name, such as a proxy
   std::shared_ptr<io::TlsContext> tls;  // null: by the pin, or by `ca_file`
+  /// Responds instead if nothing listens at the socket, or gives a better error. May be null.
+  std::function<Result<io::HttpAnswer>(const std::string& socket, const std::string& target,
+                                       const Error& error)>
+      when_absent{};
 };
+
+inline constexpr const char* kNoAccessToSystem =
+    "The system's Fettle runs here, but your user may not ask it. Use sudo, as in `sudo fettle "
+    "status`, or join the group fettle.";
 
 class Client {
  public:

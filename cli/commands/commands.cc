@@ -176,7 +176,8 @@ int check_status(const Common& common) {
   constexpr int kUnknown = 3;
   const auto status = Client(common).get("/v1/status");
   if (!status) {
-    std::printf("UNKNOWN: %s\n", status.error().what.c_str());
+    const std::string& why = status.error().what;
+    std::printf("UNKNOWN: %s\n", why.substr(0, why.find('\n')).c_str());
     return kUnknown;
   }
   std::string down;

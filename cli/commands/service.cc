@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <filesystem>
 #include <thread>
 
 #include "io/host/process.h"
@@ -10,9 +11,9 @@
 namespace fettle::cli {
 
 Result<std::string> run_system_program(std::vector<std::string> argv,
-                                       const std::vector<std::string>& environment) {
+                                       const std::vector<std::string>& environment,
+                                       std::size_t output_bytes_max) {
   constexpr core::Duration kRunMax = std::chrono::minutes(2);
-  constexpr std::size_t kSaidBytesMax = 4096;
   const std::string command = "`" + joined(argv, " ") + "`";
   for (const char* folder :
        {"/usr/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/", "/usr/local/bin/", "/snap/bin/"}) {
@@ -25,7 +26,7 @@ Result<std::string> run_system_program(std::vector<std::string> argv,
   io::Processes processes(loop);
   std::optional<io::ProcessEnd> end;
   const auto process =
-      processes.start({argv, environment, kSaidBytesMax}, [&](io::ProcessEnd ended) {
+      processes.start({argv, environment, output_bytes_max}, [&](io::ProcessEnd ended) {
         end = std::move(ended);
         loop.stop();
       });
@@ -38,6 +39,17 @@ Result<std::string> run_system_program(std::vector<std::string> argv,
   if (end->how == io::ProcessEnd::How::Exited && end->value == 0) return end->output;
   std::ranges::replace(end->output, '\n', ' ');
   return fail(Code::Io, command + " failed: " + printable(end->output));
+}
+
+Result<std::string> find_own_program(const std::string& name) {
+  std::error_code failed;
+  const auto bin = std::filesystem::read_symlink("/proc/self/exe", failed).parent_path();
+  const auto sbin = bin.parent_path() / "sbin";
+  for (const auto& folder : {bin, sbin}) {
+    if (!failed && access((folder / name).c_str(), X_OK) == 0) return (folder / name).string();
+  }
+  return fail(Code::Io, name + " is neither in " + bin.string() + " nor in " + sbin.string() +
+                            ". Install Fettle's three programs together.");
 }
 
 Status start_service(const Common& common) {

@@ -17,10 +17,17 @@ inline constexpr const char* kUninstalledMark = "/etc/fettle/uninstalled";
 /// once /readyz at `common.socket` says that a leader is known, or with Timeout after 90 s.
 Status start_service(const Common& common);
 
+inline constexpr std::size_t kProgramOutputBytes = 4096;
+
 /// Runs a program of the system's folders, such as {"systemctl", "stop", "fettled"}, for at most
 /// two minutes. Returns its output. An exit code other than 0 is an error.
 /// `environment`: all of it, as NAME=value.
 Result<std::string> run_system_program(std::vector<std::string> argv,
-                                       const std::vector<std::string>& environment = {});
+                                       const std::vector<std::string>& environment = {},
+                                       std::size_t output_bytes_max = kProgramOutputBytes);
+
+/// The path of fettled or fettle-gateway. Only beside this program, as a build and an installation
+/// have them: one from PATH could be of another release.
+Result<std::string> find_own_program(const std::string& name);
 
 }  // namespace fettle::cli

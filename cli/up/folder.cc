@@ -163,6 +163,12 @@ void Folder::renew() {
   if (holds_lock() || (make_private(paths_) && lock())) std::ignore = make_inner_folders();
 }
 
+void Folder::record_end(const std::string& why) const {
+  const std::string text = why.empty() ? "A command or a shutdown stopped it." : why;
+  if (ftruncate(lock_.get(), 0) == 0)
+    std::ignore = pwrite(lock_.get(), text.data(), text.size(), 0);
+}
+
 Folder::~Folder() {
   std::error_code failed;
   if (holds_lock()) std::filesystem::remove_all(paths_.run(), failed);

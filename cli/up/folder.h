@@ -47,6 +47,8 @@ class Folder {
 
   /// Makes and locks the folder again if somebody has removed it.
   void renew();
+  /// Keeps why this run ends in the lock's file, for last_run.h. Empty: an operator has ordered it.
+  void record_end(const std::string& why) const;
   /// The previous holder did not remove its files.
   [[nodiscard]] bool was_abandoned() const { return was_abandoned_; }
 

@@ -2,8 +2,8 @@
 
 #include <csignal>
 #include <cstdlib>
-#include <filesystem>
 
+#include "cli/commands/service.h"
 #include "cli/setup/named_servers.h"
 #include "cli/up/folder.h"
 #include "cli/up/install.h"
@@ -20,19 +20,6 @@ namespace fettle::cli::up {
 namespace {
 
 using setup::kKeyVariable;
-
-/// Only beside this program, as a build and an installation have them: one from PATH could be of
-/// another release.
-Result<std::string> find_program(const std::string& name) {
-  std::error_code failed;
-  const auto bin = std::filesystem::read_symlink("/proc/self/exe", failed).parent_path();
-  const auto sbin = bin.parent_path() / "sbin";
-  for (const auto& folder : {bin, sbin}) {
-    if (!failed && access((folder / name).c_str(), X_OK) == 0) return (folder / name).string();
-  }
-  return fail(Code::Io, name + " is neither in " + bin.string() + " nor in " + sbin.string() +
-                            ". Install Fettle's three programs together.");
-}
 
 /// Ours, without the key, and without what a service manager meant for this process.
 std::vector<std::string> environment_for_children() {
@@ -98,8 +85,8 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   if (is_unattended)
     FETTLE_CHECK(read_files_again(options, record.value_or(EngineRecord{}), settings));
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
-  FETTLE_TRY(programs.fettled, find_program("fettled"));
-  FETTLE_TRY(programs.gateway, find_program("fettle-gateway"));
+  FETTLE_TRY(programs.fettled, find_own_program("fettled"));
+  FETTLE_TRY(programs.gateway, find_own_program("fettle-gateway"));
   FETTLE_CHECK(check_engine_port(settings));
   PortClaims claims;
   if (options.in_place) {
@@ -150,6 +137,7 @@ Result<int> serve(const Common& common, Options options) {
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));
   const Result<int> served = serve_in(*folder, options, is_unattended, settings);
   const int code = served ? *served : end_with(served.error());
+  folder->record_end(SharedState::get().end());
   alert_of_end(settings);
   return code;
 }

@@ -93,6 +93,12 @@ inline CLI::Validator address_or_url(spec::Scheme scheme) {
 /// Call it after all verbs are added: a later one would inherit the layout of the top help.
 void arrange_help(CLI::App& app);
 
+// verbs_absent.cc
+/// After prefer_member_of_up(). A command that shows the stored history still exits with 3.
+void explain_absent_fettled(const CLI::App& app, Chosen& chosen);
+/// Root's `status` and `doctor` name the `fettle up` of other users.
+void note_other_users(const CLI::App& app);
+
 // verbs_names.cc
 void resolve_names_before_act(Chosen& chosen);
 

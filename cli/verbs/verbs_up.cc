@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "base/text.h"
+#include "cli/commands/system_fettled.h"
 #include "cli/setup/plan.h"
 #include "cli/up/folder.h"
 #include "cli/up/sentences.h"
@@ -38,38 +39,56 @@ void add_lasting_options(CLI::App& verb, Chosen& chosen, up::Options& options) {
       ->excludes("--in-place", "--listen", "--path", "--gateway-memory", "--access-log");
 }
 
-std::string how_to_see_why(const up::Paths& paths) {
-  return access(paths.installation().c_str(), F_OK) == 0
-             ? " See why: systemctl --user status fettle-up-" + paths.name
-             : "";
+bool is_installed(const up::Paths& paths) {
+  return access(paths.installation().c_str(), F_OK) == 0;
+}
+
+/// This user can ask the system's fettled, or is the one to start it.
+bool has_system_fettled(const std::string& socket) {
+  return access(socket.c_str(), W_OK) == 0 || (geteuid() == 0 && system_configuration());
+}
+
+/// For when none runs: the installed names, or else all names, or else the one without a name.
+std::vector<up::Paths> stopped_members_of_up() {
+  std::vector<up::Paths> all = up::paths_of_all_names();
+  if (std::ranges::any_of(all, is_installed)) std::erase_if(all, std::not_fn(is_installed));
+  const up::Paths unnamed = up::paths_of_user();
+  if (all.empty() && up::is_private(unnamed.folder) && access(unnamed.lock().c_str(), F_OK) == 0)
+    all.push_back(unnamed);
+  return all;
 }
 
 /// The members that a command may mean: the named one, the one without a name, or all others.
-Result<std::vector<up::Paths>> members_of_up(const std::string& name, bool shows_all) {
+/// Empty: the system's fettled is meant.
+Result<std::vector<up::Paths>> members_of_up(const Chosen& chosen, bool shows_all) {
+  if (const std::string& name = chosen.up_name; !name.empty()) {
+    FETTLE_TRY(const up::Paths paths, up::paths_of_name(name));
+    if (up::is_private(paths.folder)) return std::vector{paths};
+    return fail(Code::Unreachable, "No `fettle up --name " + name + "` of yours runs.");
+  }
   std::vector<up::Paths> running = up::paths_of_all_names();
-  std::erase_if(running, [&](const up::Paths& one) {
-    return (!name.empty() && one.name != name) || !up::holder_of(one);
-  });
-  if (name.empty() && up::holder_of(up::paths_of_user())) {
+  std::erase_if(running, [&](const up::Paths& one) { return !up::holder_of(one); });
+  if (up::holder_of(up::paths_of_user())) {
     if (!shows_all) running.clear();
     running.insert(running.begin(), up::paths_of_user());
   }
-  if (name.empty() || !running.empty()) return running;
-  FETTLE_TRY(const up::Paths paths, up::paths_of_name(name));
-  return fail(Code::Unreachable,
-              "No `fettle up --name " + name + "` of yours runs." + how_to_see_why(paths));
+  if (!running.empty() || has_system_fettled(chosen.common.socket)) return running;
+  return stopped_members_of_up();
 }
 
-/// The running `fettle up --name` whose engine has that name. One without a name comes first.
-std::string up_name_of_engine(const std::string& engine) {
-  if (up::holder_of(up::paths_of_user())) {
-    const auto services = read_services({.socket = up::paths_of_user().socket()});
-    if (services && has_name(*services, engine)) return "";
-  }
+/// The `fettle up --name` whose engine has that name. One without a name comes first, and one that
+/// is stopped comes after the system's fettled.
+std::string up_name_of_engine(const std::string& engine, const std::string& system_socket) {
+  const auto is_known_at = [&](const std::string& socket) {
+    const auto services = read_services({.socket = socket});
+    return services && has_name(*services, engine);
+  };
   for (const up::Paths& one : up::paths_of_all_names()) {
     const auto record = up::read_record(one);
-    if (up::holder_of(one) && (one.name == engine || (record && record->server.name == engine)))
-      return one.name;
+    if (engine.empty() || (one.name != engine && (!record || record->server.name != engine)))
+      continue;
+    if (up::holder_of(up::paths_of_user()) && is_known_at(up::paths_of_user().socket())) return "";
+    if (up::holder_of(one) || !is_known_at(system_socket)) return one.name;
   }
   return "";
 }
@@ -81,17 +100,11 @@ void note_names_left_out(const std::vector<up::Paths>& shown) {
     const char* name = one.name.c_str();
     if (up::holder_of(one)) {
       std::fprintf(stderr, "This leaves out %s. For that, add --name %s.\n", name, name);
-    } else if (const std::string how = how_to_see_why(one); !how.empty()) {
-      std::fprintf(stderr, "%s is installed, and does not run.%s\n", name, how.c_str());
+    } else if (is_installed(one)) {
+      std::fprintf(stderr, "%s is installed, and does not run. See why: fettle why %s\n", name,
+                   name);
     }
   }
-}
-
-void use_member_of_up(const up::Paths& paths, Chosen& chosen) {
-  chosen.common.socket = paths.socket();
-  if (access(paths.spec().c_str(), F_OK) == 0) return;
-  std::fprintf(stderr, "%s still waits for its engine, and starts fettled only then.\n",
-               paths.name.empty() ? "Your `fettle up`" : paths.name.c_str());
 }
 
 /// Only `status` is for all of them.
@@ -101,15 +114,29 @@ int act_at_several(const std::vector<up::Paths>& all, const std::function<int()>
     std::vector<std::string> names;
     names.reserve(all.size());
     for (const up::Paths& one : all) names.push_back("--name " + one.name);
-    return say({Code::Invalid, "Several of your engines run. Add " + joined(names, " or ") + "."});
+    const std::string add = " Add " + joined(names, " or ") + ".";
+    if (up::holder_of(all.front()))
+      return say({Code::Invalid, "Several of your engines run." + add});
+    return say({Code::Unreachable, "None of your engines runs; `fettle status` says why." + add});
   }
   int worst = 0;
   for (const up::Paths& one : all) {
     if (&one != all.data()) std::puts("");
-    use_member_of_up(one, chosen);
+    std::fflush(stdout);
+    chosen.common.socket = one.socket();
     worst = std::max(worst, status());
   }
   return worst;
+}
+
+void note_system_fettled(const std::string& socket) {
+  if (access(socket.c_str(), W_OK) == 0) {
+    std::fprintf(stderr,
+                 "This is the member of your `fettle up`. For the system's fettled: --socket %s\n",
+                 socket.c_str());
+  } else if (errno == EACCES) {
+    std::fprintf(stderr, "This is about your `fettle up`. %s\n", kNoAccessToSystem);
+  }
 }
 
 }  // namespace
@@ -194,28 +221,28 @@ void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
   const bool shows_all =
       app.got_subcommand("status") && !chosen.check && chosen.common.format == Format::Table;
   if (!is_named && !chosen.names.empty())
-    chosen.up_name = up_name_of_engine(*chosen.names.front().name);
-  const auto members = members_of_up(chosen.up_name, shows_all);
+    chosen.up_name = up_name_of_engine(*chosen.names.front().name, chosen.common.socket);
+  const auto members = members_of_up(chosen, shows_all);
   if (!members) {
+    note_other_users(app);
     chosen.act = [error = members.error()] { return say(error); };
     return;
   }
   if (!is_named && (app.got_subcommand("status") || app.got_subcommand("doctor")))
     note_names_left_out(*members);
+  // Otherwise the error about the missing fettled names them.
+  if (!members->empty() || has_system_fettled(chosen.common.socket)) note_other_users(app);
   if (members->empty()) return;
   const std::string system = chosen.common.socket;
   chosen.common.server.clear();
   if (members->size() == 1) {
-    use_member_of_up(members->front(), chosen);
+    chosen.common.socket = members->front().socket();
   } else {
     chosen.act = [&chosen, all = *members, status = shows_all ? chosen.act : nullptr] {
       return act_at_several(all, status, chosen);
     };
   }
-  if (is_named || access(system.c_str(), F_OK) != 0) return;
-  std::fprintf(stderr,
-               "This is the member of your `fettle up`. For the system's fettled: --socket %s\n",
-               system.c_str());
+  if (chosen.up_name.empty()) note_system_fettled(system);
 }
 
 bool adapt_checks_to_up(const std::string& socket, nlohmann::ordered_json& doctor) {

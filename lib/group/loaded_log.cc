@@ -15,14 +15,19 @@ bool may_change_spec(const raft::Entry& entry) {
          std::holds_alternative<core::command::Rollback>(decoded->command);
 }
 
-/// The effects are dropped, and the state is not compared with that of other voters.
-Status apply_alone(core::Engine& engine, const raft::Entry& entry) {
+/// All effects but events are dropped, and the state is not compared with that of other voters.
+Status apply_alone(core::Engine& engine, const raft::Entry& entry,
+                   const std::function<void(const core::Event&)>& on_event = nullptr) {
   if (entry.kind == raft::EntryKind::Configuration) configure(engine, entry);
   if (entry.kind != raft::EntryKind::Command) return {};
   FETTLE_TRY(const core::LogEntry command, core::decode_entry(entry.data));
   if (std::holds_alternative<core::command::StateHash>(command.command)) return {};
   const core::Applied applied = engine.apply(entry.index, command);
   if (applied.halt) return fail(Code::Refused, *applied.halt);
+  for (const core::Effect& effect : applied.effects) {
+    const auto* happened = std::get_if<core::effect::Happened>(&effect);
+    if (happened != nullptr && on_event) on_event(happened->event);
+  }
   return {};
 }
 
@@ -82,12 +87,13 @@ core::Applied configure(core::Engine& engine, const raft::Entry& entry) {
   return engine.configure(entry.index, raft::servers_of(configuration), learners);
 }
 
-Result<Index> replay(core::Engine& engine, const raft::Start& loaded) {
+Result<Index> replay(core::Engine& engine, const raft::Start& loaded,
+                     const std::function<void(const core::Event&)>& on_event) {
   const raft::Snapshot& snapshot = *loaded.snapshot;
   if (!snapshot.data.empty()) FETTLE_CHECK(engine.load(snapshot.data));
   for (const raft::Entry& entry : loaded.entries) {
     if (entry.index <= engine.state().applied || entry.index <= snapshot.meta.index) continue;
-    FETTLE_CHECK(apply_alone(engine, entry));
+    FETTLE_CHECK(apply_alone(engine, entry, on_event));
   }
   return std::max(snapshot.meta.index,
                   loaded.entries.empty() ? Index{} : loaded.entries.back().index);

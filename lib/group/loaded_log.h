@@ -2,6 +2,7 @@
 // A recovery uses them too.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -21,8 +22,9 @@ std::map<std::string, std::string> incarnations_in(const raft::Start& loaded, st
 /// Tells the engine of an entry that changes who holds the log.
 core::Applied configure(core::Engine& engine, const raft::Entry& entry);
 /// The state as of the newest entry, committed or not: for when there is nobody left to ask which
-/// of them were. Answers its index.
-Result<Index> replay(core::Engine& engine, const raft::Start& loaded);
+/// of them were. Answers its index. `on_event` gets the events after the snapshot.
+Result<Index> replay(core::Engine& engine, const raft::Start& loaded,
+                     const std::function<void(const core::Event&)>& on_event = nullptr);
 /// What to save so that the survivor, at `address`, starts as a group of one in `term`. `engine`
 /// holds the state as of `last`, and is changed as by core::Engine::keep_only().
 raft::Persist go_on_alone(core::Engine& engine, Index last, Term term, const core::Survival& said,

@@ -1,0 +1,32 @@
+// LastRun: what other commands say of a `fettle up` whose fettled does not respond.
+#pragma once
+
+#include <string>
+
+#include "cli/up/paths.h"
+#include "core/model/time.h"
+
+namespace fettle::cli::up {
+
+struct LastRun {
+  enum class State : std::uint8_t {
+    WaitsForEngine,  // it runs, and has not started fettled
+    Changing,        // it runs, and fettled is starting or stopping
+    Ended,
+    Killed  // or the host lost power
+  };
+  std::string name;
+  State state = State::Ended;
+  std::string end;  // of Folder::record_end(); empty: release 0.6.0 ran last
+  core::WallTime ended_at;
+  bool is_installed = false;
+  bool has_history = false;
+};
+
+/// Blocks.
+LastRun read_last_run(const Paths& paths);
+
+/// Which engine it was, how it ended, and how to start it. The first line can stand alone.
+std::string describe(const LastRun& run, core::WallTime now);
+
+}  // namespace fettle::cli::up
