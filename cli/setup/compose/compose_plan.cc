@@ -52,6 +52,11 @@ services:
       - gateway-socket:/run/fettle-gateway
 )";
 
+/// Only beside the runtime's socket, which gives more power than these.
+constexpr const char* kCapabilities =
+    "    # To read the processes of an engine's container, and to reach Ollama's runners in it.\n"
+    "    cap_add: [SYS_PTRACE, SYS_ADMIN]\n";
+
 std::string with_each_replaced(std::string text, std::string_view from, const std::string& to) {
   for (std::size_t at = text.find(from); at != std::string::npos; at = text.find(from, at)) {
     text.replace(at, from.size(), to);
@@ -92,6 +97,7 @@ std::string compose_yaml(const Found& found, const Plan& plan, const std::string
   }
   for (const std::string& socket : sockets) text += mount_of(socket);
   for (const std::string& file : certificates) text += mount_of(file);
+  if (!sockets.empty()) text += kCapabilities;
   return text;
 }
 

@@ -38,3 +38,5 @@ services:
       - gateway-socket:/run/fettle-gateway
       # This gives root's power over the host. Fettle uses it only for allow.containers.
       - {type: bind, source: /run/docker.sock, target: /run/docker.sock, read_only: true}
+    # To read the processes of an engine's container, and to reach Ollama's runners in it.
+    cap_add: [SYS_PTRACE, SYS_ADMIN]
