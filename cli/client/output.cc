@@ -10,6 +10,7 @@
 #include <map>
 
 #include "base/text.h"
+#include "core/model/unit_name.h"
 #include "spec/emit.h"
 
 namespace fettle::cli {
@@ -102,9 +103,26 @@ void print_item(Format format, const std::string& json) {
   std::fflush(stdout);
 }
 
-Table::Table(std::vector<std::string> heading) { rows_.push_back(std::move(heading)); }
+std::string without_up_member(std::string text) {
+  const std::string_view name = core::kUpUnit;  // the member has the same
+  const auto continues_name = [&](std::size_t at) {
+    if (at >= text.size()) return false;
+    const auto c = static_cast<unsigned char>(text[at]);
+    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '/';
+  };
+  for (auto at = text.find(name); at != std::string::npos; at = text.find(name, at + 1)) {
+    if ((at == 0 || !continues_name(at - 1)) && !continues_name(at + name.size()))
+      text.replace(at, name.size(), "this host");
+  }
+  return text;
+}
 
-void Table::row(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
+Table::Table(std::vector<std::string> heading) { row(std::move(heading)); }
+
+void Table::row(std::vector<std::string> cells) {
+  for (std::string& one : cells) one = without_up_member(std::move(one));
+  rows_.push_back(std::move(cells));
+}
 
 void Table::print() const {
   std::vector<std::size_t> widths;
@@ -155,7 +173,7 @@ std::string time_cell(const ordered_json& value) {
   return text;
 }
 
-void line(const std::string& text) { std::printf("%s\n", text.c_str()); }
+void line(const std::string& text) { std::printf("%s\n", without_up_member(text).c_str()); }
 
 std::string list_of(const ordered_json& names) {
   std::string text;

@@ -18,6 +18,10 @@ void print_document(Format format, const ordered_json& document);
 /// Prints one of many, as they come: JSON on a line of its own, or a YAML document of a stream.
 void print_item(Format format, const std::string& json);
 
+/// The member of a `fettle up` has a fixed name, which no host has. This says `this host` instead.
+/// Table and line() apply it.
+std::string without_up_member(std::string text);
+
 /// Prints the text and a newline.
 void line(const std::string& text);
 

@@ -11,6 +11,11 @@ std::string keeper_of(const ordered_json& why) {
   return why["kept_out_by"] == "a person" ? "an operator" : cell(why["kept_out_by"]);
 }
 
+/// `fettle why` adds the key `for_user`.
+std::string name_in_commands(const ordered_json& why) {
+  return cell(why.value("for_user", why["node"]));
+}
+
 /// Whether it gets traffic, and who decided that.
 std::string place_of(const ordered_json& why) {
   if (why.value("diverted", false)) return "diverted: gets no new requests";
@@ -23,16 +28,16 @@ std::string place_of(const ordered_json& why) {
 std::string idle_text(const ordered_json& why) {
   if (why.value("diverted", false)) {
     return "the diversion ends by itself once the node works. To overrule it: fettle restore " +
-           cell(why["node"]);
+           name_in_commands(why);
   }
   if (why["admin"] == "in_service" && why["verdict"] == "degraded") {
     return "it stays in traffic: only what is down leaves it. What speaks for it: fettle nodes " +
-           cell(why["node"]);
+           name_in_commands(why);
   }
   const bool has_next = !next_act_text(why).empty();
   if (why["admin"] == "in_service") return has_next ? "" : "nothing to do";
   if (why["admin"] == "maintenance") return "waits for the end of the planned work";
-  const std::string back = "fettle restore " + cell(why["node"]);
+  const std::string back = "fettle restore " + name_in_commands(why);
   for (const ordered_json& block : why["blocked_by"]) {
     const bool timed = !block["until"].is_null() && (!has_next || why["verdict"] == "healthy");
     if (timed) return "returns by itself once that time is over; now: " + back;

@@ -65,12 +65,13 @@ constexpr core::Duration kAnswersEnd = std::chrono::minutes(5);
 
 /// Waits until the node is out of traffic and its last answer has ended. `planned`: planned work is
 /// to take it out, and may be called off.
-Result<ordered_json> await_idle(Client& client, const std::string& node, core::Duration patience,
+Result<ordered_json> await_idle(Client& client, const NodeOptions& options, core::Duration patience,
                                 bool planned) {
   constexpr auto kEvery = milliseconds(200);
+  const std::string& node = options.for_user;
   std::string told;
   for (core::Duration waited{0}; waited < patience; waited += kEvery) {
-    auto now = client.get("/v1/nodes/" + url_part(node));
+    auto now = client.get("/v1/nodes/" + url_part(options.node));
     if (!now || now->value("work_can_begin", false)) return now;
     if (planned && !now->value("work_planned", false)) {
       return fail(Code::Conflict, node +
@@ -151,7 +152,8 @@ int tell(const Common& common, const Result<ordered_json>& answer) {
   return 0;
 }
 
-int show(const Common& common, const std::string& path, void (*print)(const ordered_json&)) {
+int show(const Common& common, const std::string& path,
+         const std::function<void(const ordered_json&)>& print) {
   Client client(common);
   auto answer = client.get(path);
   int code = 0;
@@ -278,7 +280,7 @@ int drain(const Common& common, const NodeOptions& options) {
                                            {{"reason", options.reason}, {"until_restored", true}}))
                 : act_on_node(common, options, "isolate");
   if (taken != 0 || options.no_wait) return taken;
-  const auto idle = await_idle(client, options.node, *patience, maintains);
+  const auto idle = await_idle(client, options, *patience, maintains);
   if (!idle) {
     say(idle.error());
     return 1;
@@ -286,7 +288,7 @@ int drain(const Common& common, const NodeOptions& options) {
   std::fprintf(
       stderr,
       "%s has no request left. Only an operator gives it traffic again: fettle restore %s\n",
-      options.node.c_str(), options.node.c_str());
+      options.for_user.c_str(), options.for_user.c_str());
   return 0;
 }
 
@@ -303,8 +305,8 @@ int maintain(const Common& common, const NodeOptions& options) {
   if (!answer || options.no_wait) return tell(common, answer);
   std::fprintf(stderr,
                "%s\nCtrl-C ends only this command. To take the order back: fettle restore %s\n",
-               answer->value("message", "").c_str(), options.node.c_str());
-  const auto idle = await_idle(client, options.node, kAnswersEnd, true);
+               answer->value("message", "").c_str(), options.for_user.c_str());
+  const auto idle = await_idle(client, options, kAnswersEnd, true);
   if (!idle) {
     say(idle.error());
     return 1;
@@ -316,14 +318,14 @@ int maintain(const Common& common, const NodeOptions& options) {
   if (!idle->value("steered", true)) {
     std::printf(
         "The work can begin. The maintenance ends by itself, 10 seconds after %s responds again.\n",
-        options.node.c_str());
+        options.for_user.c_str());
     return 0;
   }
   std::printf(
       "%s is out of traffic and has no request left: the work can begin.\n"
       "Its traffic returns by itself, 10 seconds after it responds again. Until then nobody is "
       "alerted for it.\n",
-      options.node.c_str());
+      options.for_user.c_str());
   return 0;
 }
 

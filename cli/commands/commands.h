@@ -136,7 +136,8 @@ struct TlsOptions {
 
 /// A GET of one path, shown by `print` as a table. Without a leader it is what the member last
 /// knew, marked as stale, and the exit code is still 3.
-int show(const Common& common, const std::string& path, void (*print)(const ordered_json&));
+int show(const Common& common, const std::string& path,
+         const std::function<void(const ordered_json&)>& print);
 /// Nagios: 0 all is well, 1 an incident is open, 2 a service is down, 3 nobody can tell.
 int check_status(const Common& common);
 /// Does Fettle see, could it act, do people hear of it? Exit code 1: not all is well. `through`: a

@@ -141,7 +141,7 @@ void EngineFollower::check_gpu(const FoundServer& engine) const {
   events_.on_alert({OwnAlert::About::Gpu, "lacks",
                     "The engine runs on the CPU: " + engine.gpu_request + " asks for a GPU, but " +
                         sign + ". To do: check the driver and the engine's build, and then run: " +
-                        settings_.cli() + " restart " + settings_.service()});
+                        "fettle restart " + settings_.service()});
 }
 
 }  // namespace fettle::cli::up

@@ -94,6 +94,9 @@ Status write_stored(const std::string& path, Stored stored,
 std::optional<EngineRecord> read_record(const Paths& paths) {
   auto record = read_stored<EngineRecord>(paths.record());
   if (!record || record->server.address.port == 0) return std::nullopt;
+  // Without it the spec would lack its canary, and fettled restarts no node whose probes are new.
+  setup::Identity& identity = record->server.identity;
+  if (!identity.listed_model.empty()) identity.listed_ids.insert(identity.listed_model);
   return *std::move(record);
 }
 

@@ -85,8 +85,12 @@ void add_views(CLI::App& app, Chosen& chosen) {
   why->callback([&] {
     chosen.takes(chosen.id, Takes::Node);
     chosen.act = [&] {
-      const int code = cli::show(chosen.common, "/v1/nodes/" + fettle::url_part(chosen.id) + "/why",
-                                 cli::print_why);
+      const auto print = [&](ordered_json view) {
+        view["for_user"] = chosen.node.for_user;
+        cli::print_why(view);
+      };
+      const int code =
+          cli::show(chosen.common, "/v1/nodes/" + fettle::url_part(chosen.id) + "/why", print);
       if (code == 0 && chosen.common.format == Format::Table)
         print_conditions(chosen.common, chosen.id);
       return code;

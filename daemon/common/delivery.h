@@ -8,13 +8,14 @@
 #include "core/paging/alert_title.h"
 #include "core/paging/cause_text.h"
 #include "io/loop/loop.h"
-#include "spec/up_service.h"
+#include "spec/advised_commands.h"
 
 namespace fettle::daemon {
 
 /// The alert with the error from the log, if its receiver has opted in to that.
 inline core::Alert as_received(const core::State& state, core::Alert alert) {
-  alert.text = spec::with_up_name(state.spec, std::move(alert.text));
+  alert.text =
+      spec::with_up_name(state.spec, spec::with_engine_names(state.spec, std::move(alert.text)));
   alert.text += core::private_quotation(state, alert);
   return alert;
 }

@@ -84,21 +84,6 @@ std::vector<std::string> up_comments(const std::vector<core::SourceFile>& files,
   return texts;
 }
 
-std::string with_up_name(const core::Spec& spec, std::string text) {
-  constexpr std::string_view kProgram = "fettle ";
-  for (const std::string& name : up_comments(spec.sources, "name")) {
-    for (auto at = text.find(kProgram, 1); at != std::string::npos; at = text.find(kProgram, at)) {
-      const bool begins_word = text[at - 1] == ' ' || text[at - 1] == '`';
-      at += kProgram.size();
-      if (!begins_word || text.compare(at, 2, "up") == 0) continue;
-      const std::string option = "--name " + name + " ";
-      text.insert(at, option);
-      at += option.size();
-    }
-  }
-  return text;
-}
-
 void merge_up_service(Value& generated, Value& own) {
   using namespace up_service;
   Value* service = only_item(generated, "services");

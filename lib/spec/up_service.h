@@ -18,9 +18,6 @@ inline constexpr std::string_view kUpHeading =
 std::vector<std::string> up_comments(const std::vector<core::SourceFile>& files,
                                      const std::string& label);
 
-/// Adds `--name` to the commands that an alert advises, if the spec is of a named `fettle up`.
-std::string with_up_name(const core::Spec& spec, std::string text);
-
 /// `own` may describe the engine as a service of its own, as the cookbook's recipes do. That
 /// service is removed, and `generated` gets its keys, except those that say what runs where. Both
 /// are documents. Nothing happens unless `generated` is of `fettle up -- COMMAND`.

@@ -10,6 +10,7 @@
 #include "cli/up/user_unit.h"
 #include "core/model/unit_name.h"
 #include "site.h"
+#include "spec/advised_commands.h"
 #include "spec/parse.h"
 #include "spec/up_service.h"
 
@@ -380,6 +381,17 @@ TEST(UpName, IsInTheCommandsOfAnAlert) {
       spec::with_up_name(spec_with("version: 2"), "Under `fettle up`. More: fettle incidents 1"),
       "Under `fettle up`. More: fettle --name code incidents 1");
   EXPECT_EQ(spec::with_up_name({}, "More: fettle slo"), "More: fettle slo");
+}
+
+TEST(UpName, ReplacesTheNodeInAdvisedCommands) {
+  core::Spec spec = spec_with("version: 2");
+  const std::string node = spec.services.at(0).nodes.at(0).name;
+  const std::string text =
+      node + " is down. See `fettle why " + node + "`, or: fettle restart " + node + ".";
+  EXPECT_EQ(spec::with_up_name(spec, spec::with_engine_names(spec, text)),
+            node + " is down. See `fettle why code`, or: fettle restart code.");
+  spec.services.at(0).nodes.push_back({.name = "second"});
+  EXPECT_EQ(spec::with_engine_names(spec, text), text);
 }
 
 TEST(UpCommand, IsShownWithoutSecrets) {

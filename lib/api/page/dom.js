@@ -1,6 +1,7 @@
 // Views describe elements with h(); draw() changes the document only where it differs. So focus,
 // selection and a screen reader's place survive a refresh. Data only ever becomes text nodes and
 // attribute values, never markup.
+import { withoutUpMember } from './words.js';
 
 const SVG_TAGS = new Set(['svg', 'g', 'path', 'rect', 'line', 'circle', 'text']);
 const drawn = new WeakMap(); // by element, its last description
@@ -8,7 +9,7 @@ const drawn = new WeakMap(); // by element, its last description
 function listOf(children) {
   return [children].flat(Infinity)
     .filter((child) => child || child === 0)
-    .map((child) => (typeof child === 'object' ? child : String(child)));
+    .map((child) => (typeof child === 'object' ? child : withoutUpMember(String(child))));
 }
 
 /**

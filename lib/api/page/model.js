@@ -86,8 +86,11 @@ export const isSingleHost = (fleet) => fleet.cluster.members.length === 1;
  * `container llm2`; empty if the spec names neither a unit nor a container.
  * @param {{unit?: string, container?: string}} node
  */
-export const runsAs = ({ unit, container }) =>
-  (container ? `container ${container}` : unit ? `unit ${unit}` : '');
+export function runsAs({ unit, container }) {
+  if (container) return `container ${container}`;
+  if (unit === 'fettle-up') return 'a command of fettle up';
+  return unit ? `unit ${unit}` : '';
+}
 
 /**
  * What happens next to a node, with the key that changes it. Empty if it needs nothing.

@@ -13,7 +13,7 @@ import {
 } from './parts.js';
 import { requestsCard } from './requests.js';
 import { trafficCard, trafficColumns } from './traffic.js';
-import { capital, number, plain } from './words.js';
+import { capital, number, plain, withoutUpMember } from './words.js';
 
 export const stateWords = (state) => (state === 'out' ? 'out of traffic' : state);
 
@@ -33,7 +33,8 @@ function traffic(node) {
 
 function votes(node) {
   const all = Object.entries(node.votes);
-  const title = all.map(([member, vote]) => `${member}: ${vote}`).join(', ') || 'no observer';
+  const title = all.map(([member, vote]) => `${withoutUpMember(member)}: ${vote}`).join(', ') ||
+    'no observer';
   const agree = all.filter(([, vote]) => vote === node.verdict).length;
   return h('span.votes', { title, role: 'img', 'aria-label': title },
     all.map(([, vote]) => mark(toneOf(vote))), muted(`${agree} of ${all.length}`));

@@ -6,6 +6,13 @@ export const number = (n) => n.toLocaleString('en');
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
 export const latency = (ms) => (ms < 1 ? '<1 ms' : span(ms));
 
+/**
+ * The member of a `fettle up` has a fixed name, which no host has.
+ * @param {string} text
+ */
+export const withoutUpMember = (text) =>
+  text.replaceAll(/(?<![\w/-])fettle-up(?![\w/-])/gi, (_, at) => (at ? 'this host' : 'This host'));
+
 /** Rounded down, so that a loss never reads as 100%. */
 export function percent(share, digits = 0) {
   if (share == null) return '–';

@@ -18,6 +18,7 @@
 #include "core/health/outage_reports.h"
 #include "core/health/troubles.h"
 #include "core/repair/runs.h"
+#include "spec/advised_commands.h"
 #include "spec/engines.h"
 
 namespace fettle::api {
@@ -291,6 +292,8 @@ class Doctor {
 ordered_json doctor_view(const Snapshot& snapshot,
                          const std::map<std::string, RequestsHeard>& heard, const LooksAt& looks) {
   ordered_json checks = Doctor(snapshot, heard, looks).checks();
+  for (ordered_json& check : checks)
+    check["text"] = spec::with_engine_names(snapshot.state->spec, check["text"]);
   const bool well = std::ranges::none_of(
       checks, [](const ordered_json& check) { return check["well"] == false; });
   ordered_json marks = ordered_json::array();

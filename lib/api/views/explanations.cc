@@ -11,6 +11,7 @@
 #include "core/repair/next/next_act.h"
 #include "core/repair/stops/may_stop.h"
 #include "core/state/hold.h"
+#include "spec/advised_commands.h"
 
 namespace fettle::api {
 namespace {
@@ -82,7 +83,7 @@ nlohmann::ordered_json next_act_view(const core::State& state, const std::string
   const core::NextAct next = core::next_act(state, node);
   return {{"what", to_string(next.what)},
           {"at", wall_time_view(state, next.at)},
-          {"text", next.text},
+          {"text", spec::with_engine_names(state.spec, next.text)},
           {"key", next.key}};
 }
 

@@ -25,6 +25,7 @@
 #include "core/state/hold.h"
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
+#include "spec/advised_commands.h"
 
 namespace fettle::api {
 
@@ -134,7 +135,7 @@ ordered_json problems_of(const core::State& state, bool critical = false) {
   for (const auto& [about, id] : state.troubles) {
     const core::Incident& incident = state.incidents.at(id);
     if (critical && incident.severity != core::Severity::Critical) continue;
-    problems.push_back(incident.reason);
+    problems.push_back(spec::with_engine_names(state.spec, incident.reason));
   }
   return problems;
 }

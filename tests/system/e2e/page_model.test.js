@@ -16,6 +16,14 @@ function fleetOf(first = {}, serving = 1) {
     cluster: { members: [] }, services: [{ name: 'chat', total: 2, serving, nodes }] };
 }
 
+test('the member of a `fettle up` is shown as neither a host nor a unit', async () => {
+  const [{ h }, { runsAs }] = [await load('dom'), await load('model')];
+  const shown = (text) => h('p', text).children[0];
+  assert.equal(shown('fettle-up: sent by fettle-up.'), 'This host: sent by this host.');
+  assert.equal(shown('fettle-up-chat in /tmp/fettle-up'), 'fettle-up-chat in /tmp/fettle-up');
+  assert.equal(runsAs({ unit: 'fettle-up' }), 'a command of fettle up');
+});
+
 test('the headline says the worst thing, and is green only if all is well', async () => {
   const { headline, nodesOf } = await load('model');
   const said = (fleet) => headline(fleet, nodesOf(fleet)).join(': ');

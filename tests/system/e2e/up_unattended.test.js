@@ -3,6 +3,7 @@
 'use strict';
 
 const assert = require('node:assert');
+const {spawnSync} = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const {setTimeout: pause} = require('node:timers/promises');
@@ -38,6 +39,8 @@ story(
       const run = () => user.up(['--receiver', receiver.url, ...SCRIPT]);
       write(user, 'echo torch.OutOfMemoryError: CUDA out of memory $$; exit 7');
       for (let i = 0; i < 3; i += 1) assert.strictEqual((await (await run()).ended()).end, 7);
+      assert.match(
+          await user.fettle(3, ['why']), /^Your `fettle up` does not run.*exit code 7.*out of memory/);
       await hears(
           receiver, /^critical inference on .*exit code 7. Cause: the GPU ran out of memory.*$/);
       write(user, `exec ${engine(await freePort())}`);
@@ -67,9 +70,14 @@ story(
       await first.says(/is healthy/);
       process.kill(first.pid, 'SIGTERM');
       await first.ended();
+      for (const args of [['status'], ['why', 'chat'], ['restart', '--name', 'chat']]) {
+        assert.match(
+            await user.fettle(3, args),
+            /^chat does not run\. .*stopped it\.\nStart it: fettle up --name chat/);
+      }
       assert.match(
-          await user.fettle(3, ['status', '--name', 'chat']),
-          /No `fettle up --name chat` of yours runs/);
+          await user.fettle(3, ['status', '--name', 'code']),
+          /No `fettle up --name code` of yours runs/);
       write(user, '', 'away');
       await run();
       await hears(receiver, /critical .*GPU ran out.*fettle --name chat incidents \d/, 2 * WAIT_MS);
@@ -126,12 +134,38 @@ story('two names run side by side, one of them without a gateway', async (user) 
           user.port}/v1. Model: reciter. Command: .sh ./start`));
   assert.match(await user.fettle(2, ['incidents']), /Add --name bare or --name chat/);
   await shows(user, ['--name', 'bare', 'incidents'], /bare-/);
+  await shows(user, ['why', 'bare'], /^bare-\S+ of bare: /);
+  await shows(user, ['nodes', 'chat'], /^chat-\S+ of chat at /);
+  await shows(user, ['why', '--name', 'chat'], /^chat-\S+ of chat: /);
   assert.match(
       await user.fettle(4, ['up', '--name', 'chat', ...SCRIPT]),
       /^chat runs already.*Stop it first/);
   assert.match(await user.fettle(2, ['up', '--name', '../x', ...SCRIPT]), /is not valid/);
   assert.match(await user.fettle(2, ['up', '--name', 'new']), /Nothing is installed as new/);
   assert.match(await user.fettle(2, ['up', '--install', ...SCRIPT]), /needs --name/);
+  if (process.getuid() === 0) {
+    const {stderr} = spawnSync(
+        path.join(user.bin, 'fettle'), ['status', '--name', 'chat'], {env: user.env, encoding: 'utf8'});
+    assert.ok(
+        stderr.includes(`env XDG_STATE_HOME=${user.env.XDG_STATE_HOME} fettle status --name bare`), stderr);
+  }
+
+  process.kill(bare.pid, 'SIGKILL');
+  await bare.ended();
+  await eventually(() => assert.deepStrictEqual(user.processes(/fettled .*\/bare\//), []));
+  const data = path.join(user.env.XDG_STATE_HOME, 'fettle/bare/data');
+  const files = () => fs.readdirSync(data).filter((name) => name.startsWith('group.db')).map(
+      (name) => [name, fs.readFileSync(path.join(data, name))]);
+  const before = files();
+  const stored = (/** @type {string[]} */ ...args) => user.fettle(3, [...args, '--name', 'bare']);
+  assert.match(await user.fettle(3, ['why', 'bare']), /^bare does not run. It was killed/);
+  const list = await stored('incidents');
+  for (const part of [/STORED: .* ago/, /^1 +bare/m]) assert.match(list, part);
+  assert.match(await stored('incidents', '1', '--output', 'markdown'), /# Incident 1/);
+  assert.match(await stored('incidents', '99'), /no incident 99/);
+  assert.match(await stored('events'), /incident\.opened/);
+  assert.match(await user.fettle(3, ['slo', 'bare']), /^bare +30d/m);
+  assert.deepStrictEqual(files(), before);
 });
 
 story('status hides no name, beside a `fettle up` without one', async (user) => {
