@@ -96,6 +96,12 @@ class ContainerRuntime final : public Runtime {
 
   void ask(Ask what, const core::UnitOrder& order) override {
     if (what == Ask::Kill || what == Ask::Nothing) return;  // the runtime kills after `kill_after`
+    if (order.stays_stopped && container_.auto_remove) {
+      return poll_.start(Duration{0}, [this] {
+        report_(
+            fail(Code::Refused, "it was started with --rm, so a stop would remove it for good"));
+      });
+    }
     ordered_ = what;
     watched_.give_up();
     // While the request is open, all that is known is that the runtime works on it.

@@ -79,6 +79,8 @@ class UnitAction final : public Action {
     order.start_hangs = core::flag_option(task.input, "start_hangs");
     order.lifts_start_limit = core::flag_option(task.input, "lifts_start_limit");
     order.awaits_supervisor = core::flag_option(task.input, "awaits_supervisor");
+    order.stays_stopped = core::flag_option(task.input, core::kStaysStopped);
+    order.only_if_new = core::flag_option(task.input, core::kOnlyIfNew);
     const auto node = core::parse_address(core::text_option(task.input, "node_address"));
     const bool follows = node && core::flag_option(task.input, "follows_container");
     const auto ask = [this, order, end, node, follows,

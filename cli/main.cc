@@ -45,6 +45,8 @@ int main(int argc, char** argv) {
   add_spec(app, chosen);
   add_acts(app, chosen);
   add_repairs(app, chosen);
+  add_stop_and_start(app, chosen);
+  add_logs(app, chosen);
   add_rollouts(app, chosen);
   add_drills(app, chosen);
   add_slo(app, chosen);

@@ -86,8 +86,10 @@ void print_service(const ordered_json& service) {
       " can serve requests, " + cell(service["healthy"]) + " healthy" +
       diverted_count_text(service["nodes"]);
   const bool outage = !nobody && !service.value("outage", "").empty();
-  line("service " + bold(cell(service["name"])) + " is " + coloured(cell(service["verdict"])) +
-       ": " + (outage ? cell(service["outage"]) : nodes));
+  line("service " + bold(cell(service["name"])) + " is " +
+       (service.value("stopped", false) ? "stopped on purpose"
+                                        : coloured(cell(service["verdict"])) + ": " +
+                                              (outage ? cell(service["outage"]) : nodes)));
   if (service["steered"] == false) {
     line("Fettle only watches it: it has no `traffic` in the spec, so nothing is taken out");
   }

@@ -51,6 +51,10 @@ std::string idle_text(const ordered_json& why) {
 }  // namespace
 
 void print_why(const ordered_json& why) {
+  if (why.value("stop", ordered_json()).is_object()) {
+    line(bold(cell(why["node"])) + " of " + cell(why["service"]) + " is " + cell(why["reason"]));
+    return print_unit_and_next_act(why);
+  }
   line(bold(cell(why["node"])) + " of " + cell(why["service"]) + ": " +
        coloured(cell(why["verdict"])) +
        (why["reason"] == "" ? "" : " (" + cell(why["reason"]) + ")") + ", " + place_of(why));

@@ -186,6 +186,7 @@ int check_status(const Common& common) {
   std::string idle;
   std::string unknown;
   for (const ordered_json& service : (*status)["services"]) {
+    if (service.value("stopped", false)) continue;
     if (service["verdict"] == "down") down += " " + cell(service["name"]);
     if (service["serving"] == 0) idle += " " + cell(service["name"]);
     if (service["verdict"] == "unknown") unknown += " " + cell(service["name"]);

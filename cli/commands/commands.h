@@ -57,6 +57,14 @@ struct RestartOptions {
   bool no_wait = false;
   bool cut_requests = false;
 };
+struct StopOptions {
+  std::string name;    // a node, or a service for all of its nodes
+  std::string length;  // empty: until `fettle start`
+  std::string reason;
+  bool force = false;
+  bool no_wait = false;
+  bool cut_requests = false;
+};
 struct RolloutOptions {
   std::string verb;  // start, pause, resume, abort
   std::string name;
@@ -164,6 +172,10 @@ int restore(const Common& common, const NodeOptions& options);
 int maintain(const Common& common, const NodeOptions& options);
 /// Planned: one node after the other, each without a lost answer.
 int restart(const Common& common, const RestartOptions& options);
+/// Returns once the engine has been drained and stopped.
+int stop(const Common& common, const StopOptions& options);
+/// Returns once the engine serves, or its start has failed.
+int start(const Common& common, const StopOptions& options);
 /// A new version of a service: begins it and follows it, or says a word about it.
 int steer_rollout(const Common& common, const RolloutOptions& options);
 /// `name` empty: all.

@@ -30,6 +30,10 @@ void note_own_engines(Removal& removal);
 /// For root, which changes nothing in a user's home.
 void note_engines_of_other_users(bool package_goes, Removal& removal);
 
+// stopped_engines.cc
+/// Undoes `fettle stop` for this host's nodes, while the system's fettled still runs.
+void add_stopped_engines(Removal& removal);
+
 // system_services.cc
 /// fettled and the gateway. Any user but root only gets a note.
 void add_system_services(bool package_goes, Removal& removal);

@@ -84,6 +84,7 @@ void add_system_services(bool package_goes, Removal& removal) {
   if (!package_goes && !is_set_up && !holds_servers(member.data_dir)) return;
   // dpkg keeps a removed package's units enabled, so that they run again after a reinstallation.
   const bool disables = !package_goes || !moved.empty();
+  if (has_daemon) add_stopped_engines(removal);
   removal.steps.push_back(stop_step(kDaemonUnit, disables));
   if (exists(member.data_dir)) {
     removal.steps.push_back({"Give all traffic back at the load balancers, also to unhealthy nodes",

@@ -4,5 +4,5 @@ fettle_library(up_rules SOURCES config.cc engine_command.cc sentences.cc servers
 fettle_library(up
   SOURCES child.cc engine_follower.cc engine_output.cc engine_parent.cc engine_search.cc feeds.cc folder.cc
     install.cc last_run.cc leftovers.cc other_users.cc member_files.cc own_alerts.cc port_claims.cc read_options.cc
-    running_member.cc session.cc stored.cc supervisor.cc up.cc
+    output_log.cc running_member.cc session.cc stored.cc supervisor.cc up.cc
   LINKS fettle_up_rules fettle_setup fettle_actions fettle_alerts)

@@ -6,6 +6,7 @@
 
 #include <utility>
 
+#include "cli/up/output_log.h"
 #include "io/host/engine_link.h"
 
 namespace fettle::cli::up {
@@ -47,6 +48,10 @@ Status EngineOutput::open() {
   return {};
 }
 
+void EngineOutput::begin_start() {
+  saver_.submit(loop_, [this] { begin_output_log(paths_); }, [] {});
+}
+
 void EngineOutput::attach() const {
   for (const Stream& stream : streams_) dup2(stream.engines_end.get(), stream.number);
 }
@@ -73,8 +78,10 @@ bool EngineOutput::read_from(Stream& stream) {
 
 void EngineOutput::take(Stream& stream, std::string_view bytes) {
   constexpr std::size_t kEvidenceLineBytesMax = 1024;
+  std::string lines;
   const io::LineSplitter::Take keep = [&, now = io::Loop::wall_now()](const std::string& line) {
     spool_.add(now, line);
+    lines.append(line).push_back('\n');
     if (!std::exchange(stream.is_cut, line.size() == io::LineSplitter::kLineBytesMax))
       stream.line = line.substr(0, kEvidenceLineBytesMax);
   };
@@ -85,6 +92,7 @@ void EngineOutput::take(Stream& stream, std::string_view bytes) {
     bytes.remove_prefix(part.size());
   }
   spool_.flush();
+  if (!lines.empty()) save(std::move(lines));
 }
 
 void EngineOutput::end_line(Stream& stream) {
@@ -106,6 +114,16 @@ void EngineOutput::pass_on(int to, std::string bytes) {
                           loop_, [to, bytes = std::move(bytes)] { write_whole(to, bytes); },
                           [this, size] { unwritten_ -= size; });
   if (queued) unwritten_ += size;
+}
+
+void EngineOutput::save(std::string lines) {
+  const std::size_t size = lines.size();
+  const bool queued =
+      unsaved_ < kUnwrittenBytesMax &&
+      saver_.submit(
+          loop_, [this, lines = std::move(lines)] { append_to_output_log(paths_, lines); },
+          [this, size] { unsaved_ -= size; });
+  if (queued) unsaved_ += size;
 }
 
 }  // namespace fettle::cli::up

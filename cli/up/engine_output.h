@@ -1,6 +1,6 @@
 // EngineOutput: passes the engine's stdout and stderr on to this process's, and keeps the newest
-// lines as evidence and for triggers. A terminal that is paused or gone loses output, and never
-// blocks the engine.
+// lines as evidence, for triggers, and in the files of `fettle logs`. A disk that is slow, or a
+// terminal that is paused or gone loses output, and never blocks the engine.
 #pragma once
 
 #include <array>
@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/up/paths.h"
 #include "io/host/engine_link.h"
 #include "io/host/log_spool.h"
 #include "io/loop/descriptor.h"
@@ -21,10 +22,12 @@ class EngineOutput {
   /// The output that may wait for a slow reader.
   static constexpr std::size_t kUnwrittenBytesMax = std::size_t{4} << 20U;
 
-  explicit EngineOutput(io::Loop& loop) : loop_(loop) {}
+  EngineOutput(io::Loop& loop, Paths paths) : loop_(loop), paths_(std::move(paths)) {}
 
   /// Where this process has a terminal, so does the engine: only then does it show its downloads.
   Status open();
+  /// Before each start of the engine.
+  void begin_start();
   /// In the engine's process, before its program runs. It is async-signal-safe.
   void attach() const;
   /// Reads what an engine that has ended wrote last.
@@ -32,7 +35,7 @@ class EngineOutput {
   /// A line of Fettle's own, on stderr.
   void say(const std::string& line) { pass_on(STDERR_FILENO, "fettle: " + line + "\n"); }
 
-  [[nodiscard]] bool is_written() const { return unwritten_ == 0; }
+  [[nodiscard]] bool is_written() const { return unwritten_ == 0 && unsaved_ == 0; }
   [[nodiscard]] std::vector<io::LoggedLine> log() const { return {log_.begin(), log_.end()}; }
   [[nodiscard]] std::string spool() const { return spool_.path(); }
 
@@ -50,14 +53,17 @@ class EngineOutput {
   void take(Stream& stream, std::string_view bytes);
   void end_line(Stream& stream);
   void pass_on(int to, std::string bytes);
+  void save(std::string lines);
 
   io::Loop& loop_;
+  const Paths paths_;
   std::array<Stream, 2> streams_;
   io::LogSpool spool_;
   std::deque<io::LoggedLine> log_;
   std::size_t log_bytes_ = 0;
   std::size_t unwritten_ = 0;
-  io::Worker writer_{"engine-output"};
+  std::size_t unsaved_ = 0;
+  io::Worker writer_{"engine-output"}, saver_{"engine-log"};
 };
 
 }  // namespace fettle::cli::up

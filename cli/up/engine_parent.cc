@@ -25,6 +25,7 @@
 #include "io/host/engine_link.h"
 #include "io/host/proc_files.h"
 #include "io/host/process_stat.h"
+#include "io/loop/files.h"
 #include "io/loop/service.h"
 
 namespace fettle::cli::up {
@@ -120,7 +121,7 @@ class EngineParent {
           is_private(paths_.folder))
         std::ignore = open_socket();
     });
-    start();
+    is_to_stay_stopped() ? stay_stopped() : start();
     loop_.run();
     return {};
   }
@@ -163,7 +164,8 @@ class EngineParent {
 
   void carry_out(Ask order) {
     first_start_.stop();
-    if (order == Ask::Stop) stop(Then::Rest, kOrderedStopWithin);
+    if (order == Ask::StayStopped) remember_stop();
+    if (order == Ask::Stop || order == Ask::StayStopped) stop(Then::Rest, kOrderedStopWithin);
     if (order == Ask::Kill && is_stopping()) stop(then_, core::Duration{0});
     if (order == Ask::Restart || (order == Ask::Start && facts_.active != "active")) {
       stop(Then::Start, kOrderedStopWithin);
@@ -178,7 +180,27 @@ class EngineParent {
     stop(Then::Exit, is_open ? kLastStopWithin : core::Duration{0});
   }
 
+  void remember_stop() {
+    const Status written = io::write_file_atomic(paths_.stopped(), "", kPrivateFile);
+    if (!written) output_.say("The stop ends with `fettle up`: " + written.error().what);
+  }
+
+  /// fettled watches only a command that has served, so it could not start any other.
+  [[nodiscard]] bool is_to_stay_stopped() const {
+    return shared_.served && access(paths_.stopped().c_str(), F_OK) == 0;
+  }
+
+  void stay_stopped() {
+    const std::string how = "fettle start " + paths_.name;
+    output_.say("The engine is not started, because `fettle stop` is in force. To end that: " +
+                how);
+    facts_ = {.load = "loaded", .active = "inactive", .told_to_stop = true, .how_to_start = how};
+    facts_.command = command_for_checks(command_, folder_);
+  }
+
   void start() {
+    unlink(paths_.stopped().c_str());
+    output_.begin_start();
     std::vector<char*> argv;
     argv.reserve(command_.size() + 1);
     for (std::string& word : command_) argv.push_back(word.data());
@@ -189,7 +211,7 @@ class EngineParent {
     shared_.listener = 0;
     if (starts_ > 0) output_.say("Starting the engine again.");
     facts_ = {.load = "loaded", .active = "active", .invocation = std::to_string(++starts_)};
-    facts_.how_to_start = "fettle restart NODE";
+    facts_.how_to_start = "fettle start";
     facts_.command = command_for_checks(command_, folder_);
     began_ = io::Loop::now();
     started_ = io::Loop::wall_now();
@@ -312,7 +334,7 @@ class EngineParent {
   Then then_ = Then::Fail;
   core::Time kill_at_ = core::kNever;  // kNever: no stop is under way
   io::Loop loop_;
-  EngineOutput output_{loop_};
+  EngineOutput output_{loop_, paths_};
   io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_};
   Leftovers leftovers_{loop_};
   io::Signals children_{loop_, {SIGCHLD}, [this](int /*number*/) { sweep(); }};

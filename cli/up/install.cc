@@ -149,7 +149,7 @@ Status install(const Options& options, const Settings& settings) {
       "Its variables  " + joined(names, " "),
       "  with their values in " + settings.paths.installation() + ", which only you can read",
       "Its state      " + settings.cli() + " status",
-      "Its output     journalctl -f --user-unit " + unit,
+      "Its output     fettle logs -f " + settings.paths.name,
       "To undo        fettle uninstall --name " + options.name};
   if (settings.in_place) std::ranges::copy(settings.in_place->warnings, std::back_inserter(lines));
   if (!settings.alerts()) lines.emplace_back("WARNING: it sends no alert without --receiver URL.");
@@ -203,6 +203,7 @@ Status uninstall(const InstalledEngine& engine) {
   const auto stopped = user_systemctl({"stop", unit});
   if (!stopped && holder_of(engine.paths)) return std::unexpected(stopped.error());
   std::vector files{file.parent_path() / "default.target.wants" / unit, file};
+  files.emplace_back(engine.paths.stopped());
   if (engine.plain) files.emplace_back(engine.paths.installation());
   for (const std::filesystem::path& one : files) {
     std::error_code failed;

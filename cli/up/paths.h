@@ -26,6 +26,10 @@ struct Paths {
   [[nodiscard]] std::string kept() const { return name.empty() ? run() : folder; }
   [[nodiscard]] std::string data() const { return kept() + "/data"; }
   [[nodiscard]] std::string record() const { return kept() + "/engine.json"; }
+  /// Exists from `fettle stop` until the next start.
+  [[nodiscard]] std::string stopped() const { return kept() + "/stopped"; }
+  [[nodiscard]] std::string output() const { return kept() + "/output.log"; }
+  [[nodiscard]] std::string previous_output() const { return kept() + "/previous-output.log"; }
   [[nodiscard]] std::string installation() const { return folder + "/installed.json"; }
   /// Starts the installed command without Fettle.
   [[nodiscard]] std::string plain_script() const { return folder + "/engine.sh"; }

@@ -11,6 +11,7 @@
 #include "cli/commands/commands.h"
 #include "cli/commands/names.h"
 #include "cli/commands/release.h"
+#include "cli/logs/logs.h"
 #include "spec/forms.h"
 
 namespace fettle::cli {
@@ -39,6 +40,8 @@ struct Chosen {
   NodeOptions node;
   RunOptions run;
   RestartOptions restart;
+  StopOptions stop;
+  logs::Options logs;
   PlaybookOptions playbook;
   RolloutOptions rollout;
   DrillOptions drill;
@@ -120,6 +123,10 @@ bool adapt_checks_to_up(const std::string& socket, nlohmann::ordered_json& docto
 void add_views(CLI::App& app, Chosen& chosen);
 void add_spec(CLI::App& app, Chosen& chosen);
 void add_slo(CLI::App& app, Chosen& chosen);
+
+// verbs_engine.cc
+void add_stop_and_start(CLI::App& app, Chosen& chosen);
+void add_logs(CLI::App& app, Chosen& chosen);
 
 // verbs_access.cc
 void add_access(CLI::App& app, Chosen& chosen);

@@ -10,8 +10,8 @@ namespace {
 /// A heading, and its commands in their order.
 constexpr std::pair<const char*, const char*> kHelpSections[] = {
     {"Get started", "up setup join status doctor"},
-    {"See what happens", "nodes why requests incidents events slo"},
-    {"Work on nodes", "restart maintain drain isolate restore accept"},
+    {"See what happens", "nodes why logs requests incidents events slo"},
+    {"Work on nodes", "restart stop start maintain drain isolate restore accept"},
     {"Handle alerts", "ack resolve silence maintenance alert"},
     {"Change the spec", "validate diff apply spec rollback schema"},
     {"Control repairs", "runs run approve cancel retry resume freeze unfreeze test"},
@@ -37,6 +37,10 @@ constexpr const char* kHelpExamples[] = {
     "events --follow",
     "slo chat --window 7d",
     "restart chat --reason \"new weights\"",
+    "stop chat --for 1h --reason \"new driver\"",
+    "start chat",
+    "logs chat --follow",
+    "logs chat --previous -n 30",
     "maintain chat-a --for 2h --reason \"new driver\"",
     "drain chat-a --timeout 10m",
     "isolate chat-a --for 30m",

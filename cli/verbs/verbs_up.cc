@@ -213,9 +213,9 @@ int take_command_of_up(const CLI::App& app, const std::vector<std::string>& argu
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
   const bool is_named = !chosen.up_name.empty();
   if (!is_named && (app.count("--socket") > 0 || !chosen.common.server.empty())) return;
-  // These set up or undo the system's member, or need none.
+  // These set up or undo the system's member, or need none, or find theirs themselves.
   for (const char* verb : {"up", "setup", "join", "uninstall", "release", "init", "validate",
-                           "test", "schema", "completion"}) {
+                           "test", "schema", "completion", "logs"}) {
     if (app.got_subcommand(verb)) return;
   }
   const bool shows_all =

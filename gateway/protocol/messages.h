@@ -135,6 +135,8 @@ struct Suspicions {
   bool recovering = false;             // a restart, a start or a standby is on its way
   /// While `recovering`: how long the whole repair is expected to take. Nothing: it is not known.
   std::optional<Duration> repair_takes;
+  bool stopped = false;               // by `fettle stop`, so no request waits for a server
+  std::optional<Duration> starts_in;  // while `stopped`; nothing: it is not known
   /// By server, for those that load models on demand: the ones in memory, or on their way there.
   std::map<std::string, std::vector<std::string>> loaded;
   // While there is no leader to change the traffic:

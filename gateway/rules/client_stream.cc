@@ -166,8 +166,7 @@ void ClientStream::end_with_error(Attempt& attempt, bool had_others) {
   is_as_sent ? client_.end() : client_.cut();
 }
 
-void ClientStream::fail(Lost why) {
-  const Refusal refusal = refusal_for(why);
+void ClientStream::fail(const Refusal& refusal) {
   if (!head_sent_) {
     refuse(client_, request_.route.api, refusal);
   } else if (answer_ && request_.route.api != Api::Other) {

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "gateway/rules/attempt.h"
+#include "gateway/rules/refusal.h"
 #include "gateway/rules/request.h"
 
 namespace fettle::gateway {
@@ -80,7 +81,7 @@ class ClientStream {
   [[nodiscard]] bool can_end_with_error(const Attempt& attempt) const;
   /// Passes on the error that the attempt holds. `had_others`: an earlier attempt may have written.
   void end_with_error(Attempt& attempt, bool had_others);
-  void fail(Lost why);
+  void fail(const Refusal& refusal);
 
  private:
   void abandon_held();

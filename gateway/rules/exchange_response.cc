@@ -379,7 +379,7 @@ void Exchange::pass_error(Attempt& attempt) {
 void Exchange::fail(Lost why) {
   if (is_done()) return;
   if (state_ == State::Closing) return complete(*race_.present());
-  stream_.fail(why);
+  stream_.fail(service_.refusal(why));
   finish(why);
 }
 

@@ -90,7 +90,8 @@ void Intake::begin() {
   is_transparent_ = services.size() == 1 && services.front()->config()->transparent;
   if (head.path() == "/health" && (head.method == "GET" || head.method == "HEAD")) {
     if (std::ranges::none_of(services, [](const Service* one) { return one->pool.has_usable(); })) {
-      return refuse_with(refusal_for(Lost::NoServer));
+      return refuse_with(services.size() == 1 ? services.front()->refusal(Lost::NoServer)
+                                              : refusal_for(Lost::NoServer));
     }
     if (!is_transparent_) {
       request_.reset();

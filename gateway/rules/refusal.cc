@@ -1,5 +1,6 @@
 #include "gateway/rules/refusal.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace fettle::gateway {
@@ -47,6 +48,17 @@ Refusal refusal_for_memory() {
   return {status::kUnavailable, "no_memory", "The gateway is short of memory."};
 }
 
+Refusal refusal_for_stop(std::optional<Duration> starts_in) {
+  Refusal refusal{status::kUnavailable, "stopped", "An operator has stopped this server.", {}};
+  if (!starts_in) return refusal;
+  using std::chrono::seconds;
+  refusal.retry_after = std::max(std::chrono::ceil<seconds>(*starts_in), seconds(1));
+  const auto minutes = std::chrono::ceil<std::chrono::minutes>(refusal.retry_after).count();
+  refusal.message += " It starts again in about " + std::to_string(minutes) +
+                     (minutes == 1 ? " minute." : " minutes.");
+  return refusal;
+}
+
 void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers) {
   headers.push_back({"Content-Type", "application/json"});
   headers.push_back({"Access-Control-Allow-Origin", "*"});  // as vLLM and llama.cpp do
@@ -57,7 +69,8 @@ void respond(ClientPort& client, std::uint16_t status, std::string_view json, He
 
 void refuse(ClientPort& client, Api api, const Refusal& refusal) {
   Headers headers;
-  if (refusal.status == status::kUnavailable) headers.push_back({"Retry-After", "5"});
+  if (refusal.status == status::kUnavailable && refusal.retry_after.count() > 0)
+    headers.push_back({"Retry-After", std::to_string(refusal.retry_after.count())});
   if (refusal.status == status::kUnprocessable) headers.push_back({"x-should-retry", "false"});
   respond(client, refusal.status, error_body(api, refusal.status, refusal.code, refusal.message),
           std::move(headers));

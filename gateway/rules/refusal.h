@@ -14,10 +14,13 @@ struct Refusal {
   std::uint16_t status = 0;
   std::string_view code;  // for programs
   std::string message;
+  std::chrono::seconds retry_after{5};  // with a 503; zero: the header is left out
 };
 
 Refusal refusal_for(Lost why);
 Refusal refusal_for_memory();
+/// An operator has stopped the service. `starts_in`: nothing if its end is not known.
+Refusal refusal_for_stop(std::optional<Duration> starts_in);
 
 /// Sends a whole response.
 void respond(ClientPort& client, std::uint16_t status, std::string_view json, Headers headers = {});

@@ -78,6 +78,8 @@ void Service::suspect(const Suspicions& suspicions) {
   }
   recovering_ = suspicions.recovering;
   repair_takes_ = suspicions.repair_takes;
+  stopped_ = suspicions.stopped;
+  starts_in_ = suspicions.starts_in;
   suspicions_until_ = outside_.now() + Suspicions::kValidFor;
   checked_ = checked_ || !stalled.empty() || !dead.empty() || !failing.empty();
   wake();
@@ -222,12 +224,17 @@ void Service::queue(Exchange& exchange) {
 
 /// If nothing is on its way, a long outage does not make each new request wait in vain.
 Time Service::waits_until(Time since) const {
+  if (stopped_) return since;
   const Duration wait = config_->wait;
   if (!recovering_) return std::min(since, no_server_since_.value_or(since)) + wait;
   // An older fettled does not say who chose it.
   if (config_->wait_is_fixed || wait != ServiceConfig().wait) return since + wait;
   const Duration with_margin = repair_takes_.value_or(kRepairAwaitedMax) * 3 / 2;
   return since + std::max(wait, std::min(with_margin, kRepairAwaitedMax));
+}
+
+Refusal Service::refusal(Lost why) const {
+  return why == Lost::NoServer && stopped_ ? refusal_for_stop(starts_in_) : refusal_for(why);
 }
 
 Replay::Part Service::part_in(const std::shared_ptr<const Fault>& fault, const Attempt& attempt) {

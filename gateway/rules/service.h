@@ -12,6 +12,7 @@
 #include "gateway/rules/exchange.h"
 #include "gateway/rules/meter.h"
 #include "gateway/rules/recent.h"
+#include "gateway/rules/refusal.h"
 #include "gateway/rules/replay.h"
 
 namespace fettle::gateway {
@@ -56,6 +57,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   [[nodiscard]] bool may_wait() const { return queue_.size() < kWaitingMax || serving_queue_; }
   /// For a request that has found no server since then.
   [[nodiscard]] Time waits_until(Time since) const;
+  /// What a client is told of a request that is lost.
+  [[nodiscard]] Refusal refusal(Lost why) const;
   /// It is destroyed when the events at hand are done, since one of them may be its own.
   void discard(std::unique_ptr<Attempt> attempt);
   /// For an attempt that has an `earlier_lead`.
@@ -95,6 +98,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::optional<Time> suspicions_until_;
   bool recovering_ = false;
   std::optional<Duration> repair_takes_;
+  bool stopped_ = false;
+  std::optional<Duration> starts_in_;
   std::optional<Time> no_server_since_;
 
   std::uint64_t requests_ = 0;

@@ -30,7 +30,7 @@ std::string takeover_copy_version(const core::State& state, core::WallTime now) 
   for (const auto& [name, facts] : state.members) writer(name);
   for (const auto& [name, node] : state.nodes) {
     writer(name, node.admin, node.owner, node.role, node.out_until, node.halted, node.work,
-           node.planned_stop.cause, node.proven, node.canary_passed);
+           node.planned_stop.cause, node.proven, node.canary_passed, node.stop);
   }
   return std::to_string(stable_hash(writer.take()));
 }

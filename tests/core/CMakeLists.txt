@@ -32,12 +32,12 @@ target_compile_options(request_judge_test_code PUBLIC $<$<CONFIG:Debug>:-O1>) # 
 
 fettle_folder_test(core_test LINKS fettle_core fettle_spec
   EXCEPT ${stories} ${judge_tests} act/executor_random_test.cc cluster/level_test.cc
-  paging/common_alerts_test.cc repair/stop_table_test.cc)
+  paging/common_alerts_test.cc repair/operator_stop_test.cc repair/stop_table_test.cc)
 # Statistics over thousands of nodes or many runs.
 fettle_slow_cases(core_test Assignment.*MovesAtMostItsShareAndTwoPoints Ring/LeavingMember.*
   Versions.ThatAreAlikeAreSeldomTakenForWorse)
 fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
-fettle_test(stop_table_test SOURCES repair/stop_table_test.cc LINKS fettle_core)
+fettle_test(stop_table_test SOURCES repair/operator_stop_test.cc repair/stop_table_test.cc LINKS fettle_core)
 fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core)
 
 # The random test proves that it finds planted defects, so it compiles the executor that has them.

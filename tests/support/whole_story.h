@@ -197,6 +197,10 @@ inline EngineStory whole_story() {
   tell_of_rehearsals(story);
   tell_of_access(story);
   if (EngineStory::level >= kGateAgreement) tell_of_results(story);
+  if (EngineStory::level >= kGateOperatorStop) {
+    story.tell(command::Start{"a", "ann", "the new driver is there"});
+    story.tell(command::Stop{"b", std::chrono::hours(1), true, false, "ann", "a new driver"});
+  }
   tell_of_hash(story);
   return story;
 }

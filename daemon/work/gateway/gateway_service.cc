@@ -186,6 +186,12 @@ gateway::Suspicions GatewayService::suspicions() const {
   const core::Time now = io::Loop::now();
   auto order = director_.list().suspicions(judged_, saved && outlook_.may_return(*saved, now));
   order.repair_takes = outlook_.takes(now);
+  const core::GatewayWatch& watch = director_.list().watch;
+  order.stopped = watch.stopped;
+  if (watch.stopped_until) {  // in seconds, because each change is sent
+    order.starts_in = std::chrono::ceil<std::chrono::seconds>(
+        std::chrono::milliseconds(watch.stopped_until->ms - io::Loop::wall_now().ms));
+  }
   for (const auto& [node, server] : director_.list().servers) {
     if (host_.avoided.contains(node)) order.avoided.push_back(server);
     if (host_.spare.contains(node)) order.spare.push_back(server);

@@ -115,6 +115,27 @@ Result<core::Command> restart_command(const Request& request) {
                                 cut_requests};
 }
 
+/// `{"name": node or service}`
+Result<core::Command> stop_command(const Request& request) {
+  FETTLE_TRY(const json body, body_of(request, {"name", "for", "reason", "force", "cut_requests"}));
+  core::command::Stop stop{.by = request.visitor.name};
+  FETTLE_TRY(stop.name, text_in(body, "name"));
+  FETTLE_TRY(stop.length, length_in(body));
+  FETTLE_TRY(stop.force, flag_in(body, "force"));
+  FETTLE_TRY(stop.cut_requests, flag_in(body, "cut_requests"));
+  FETTLE_TRY(stop.reason, text_in(body, "reason"));
+  if (stop.name.empty()) return fail(Code::Invalid, "name is a node or a service");
+  return stop;
+}
+
+Result<core::Command> start_command(const Request& request) {
+  FETTLE_TRY(const json body, body_of(request, {"name", "reason"}));
+  FETTLE_TRY(std::string name, text_in(body, "name"));
+  FETTLE_TRY(std::string reason, text_in(body, "reason"));
+  if (name.empty()) return fail(Code::Invalid, "name is a node or a service");
+  return core::command::Start{std::move(name), request.visitor.name, std::move(reason)};
+}
+
 Result<core::Command> playbook_command(const Request& request, const std::string& playbook) {
   FETTLE_TRY(const json body, body_of(request, {"node", "reason"}));
   FETTLE_TRY(std::string reason, text_in(body, "reason"));
@@ -199,6 +220,10 @@ void post(const Request& request, Backend& backend, const std::vector<std::strin
   if (request.path == "/v1/accept") {
     return write_or_refuse(request, backend, accept_command(request), std::move(done),
                            message_view);
+  }
+  if (request.path == "/v1/stop" || request.path == "/v1/start") {
+    const auto command = request.path == "/v1/stop" ? stop_command : start_command;
+    return write_or_refuse(request, backend, command(request), std::move(done), run_answer);
   }
   if (request.path == "/v1/restart") {
     return write_or_refuse(request, backend, restart_command(request), std::move(done), run_answer);

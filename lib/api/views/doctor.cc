@@ -17,7 +17,9 @@
 #include "core/health/director_hosts.h"
 #include "core/health/outage_reports.h"
 #include "core/health/troubles.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/runs.h"
+#include "core/repair/stops/operator_stop.h"
 #include "spec/advised_commands.h"
 #include "spec/engines.h"
 
@@ -79,6 +81,8 @@ class Doctor {
   ordered_json checks() {
     for (const core::ServiceSpec& service : state_.spec.services) {
       about_ = service.name;
+      stops(service);
+      if (core::is_service_stopped(state_, service)) continue;
       outage(service.name);
       for (const SpecFinding& one : spec_findings(state_, service, self_)) {
         add_problem(one.fails, one.text);
@@ -135,6 +139,16 @@ class Doctor {
     if (id == state_.outages.end() || !state_.incidents.contains(id->second)) return nullptr;
     const core::Incident& incident = state_.incidents.at(id->second);
     return incident.resolved_at ? nullptr : &incident;
+  }
+
+  void stops(const core::ServiceSpec& service) {
+    for (const core::NodeSpec& spec : service.nodes) {
+      const core::NodeState& node = state_.nodes.at(spec.name);
+      if (!node.stop) continue;
+      add_problem(false, (service.nodes.size() == 1 ? "it" : spec.name) + " is " +
+                             core::operator_stop_in_words(state_, node) + ". " +
+                             core::next_act(state_, spec.name).text);
+    }
   }
 
   void outage(const std::string& service) {

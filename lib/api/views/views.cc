@@ -20,6 +20,7 @@
 #include "core/repair/diversions.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/restarts.h"
+#include "core/repair/stops/operator_stop.h"
 #include "core/repair/trace.h"
 #include "core/repair/weigh.h"
 #include "core/state/hold.h"
@@ -52,6 +53,18 @@ std::string_view mode_of(const core::ServiceSpec& service) {
   return to_string(service.observes ? core::Mode::Observe : core::Mode::Enforce);
 }
 
+std::string shown_reason(const core::State& state, const core::NodeState& node) {
+  return node.stop ? core::operator_stop_in_words(state, node) : node.reason;
+}
+
+ordered_json stop_view(const core::NodeState& node) {
+  if (!node.stop) return nullptr;
+  return {{"by", node.stop->by},
+          {"reason", node.stop->reason},
+          {"since", to_string(node.stop->since)},
+          {"until", node.stop->until ? ordered_json(to_string(*node.stop->until)) : nullptr}};
+}
+
 ordered_json node_brief(const core::State& state, const core::NodeSpec& spec) {
   const core::NodeState& node = state.nodes.at(spec.name);
   ordered_json view = {
@@ -63,8 +76,9 @@ ordered_json node_brief(const core::State& state, const core::NodeSpec& spec) {
       {"admin", to_string(node.admin)},
       {"by_person", core::kept_out_by_person(node)},
       {"gets_traffic", core::gets_traffic(state, spec.name)},
-      {"reason", node.reason},
-      {"since", to_string(node.since)}};
+      {"reason", shown_reason(state, node)},
+      {"since", to_string(node.since)},
+      {"stop", stop_view(node)}};
   add_diversion(view, state, spec.name);
   view["host"] = spec.host;
   add_unit(view, spec.unit);
@@ -114,6 +128,7 @@ ordered_json services_view(const core::State& state) {
     list.push_back({{"name", service.name},
                     {"verdict", to_string(core::shown_verdict(state, service.name))},
                     {"outage", core::shown_outage(state, service.name)},
+                    {"stopped", core::is_service_stopped(state, service)},
                     {"steered", !service.traffic.kind.empty()},
                     {"mode", mode_of(service)},
                     {"builtin", builtin_of(state, service)},
@@ -197,6 +212,7 @@ ordered_json status_view(const Snapshot& snapshot) {
             {"commit_index", snapshot.group.commit_index},
             {"level", state.level},
             {"members", members_view(snapshot)}}},
+          {"member", snapshot.group.self},
           {"services", services_view(state)},
           {"open_incidents", open_incidents(state)},
           {"problems", problems_of(state)},
@@ -264,8 +280,9 @@ std::vector<core::Hold> person_holds(const core::State& state, const std::string
     return {{core::Rule::Person, node.work->reason + " takes it out as soon as the limits allow it",
              node.work->until}};
   }
+  if (node.stop) return {{core::Rule::Person, "`fettle stop` is in force"}};
   if (node.intended_stop)
-    return {{core::Rule::Person, "a playbook has stopped it as intended, so nobody is alerted"}};
+    return {{core::Rule::Person, "it was stopped as intended, so nobody is alerted"}};
   if (node.work && node.work->until_restored)
     return {{core::Rule::Person, node.work->reason + ": it lasts until `fettle restore`",
              node.work->until}};
@@ -349,7 +366,8 @@ ordered_json why_view(const core::State& state, const std::string& name) {
       {"service", node.service},
       {"mode", mode_of(*core::find_service(state.spec, node.service))},
       {"verdict", to_string(node.verdict)},
-      {"reason", node.reason},
+      {"reason", shown_reason(state, node)},
+      {"stop", stop_view(node)},
       {"admin", to_string(node.admin)},
       {"owner", to_string(node.owner)},
       {"kept_out_by", kept_out_by(state, name)},

@@ -72,6 +72,12 @@ UnitWork::Next UnitWork::begin(Time now) {
         "somebody stopped " + unit + ", so it stays stopped. To start it: " + facts_.how_to_start);
   }
   if (order_.what == UnitOrder::What::Stop) {
+    // Fettle did not run at the boot then, and users may have come to depend on that process.
+    constexpr Duration kNewFor = std::chrono::minutes(10);
+    if (order_.only_if_new && is_up(facts_) && facts_.age > kNewFor)
+      return answer(TaskState::Refused, unit + " has run for a while, so it is left running");
+    if (order_.stays_stopped && unit_kind(order_.unit) == UnitKind::Up)
+      return ordered(now, Ask::StayStopped);
     if (gone() && !facts_.job) return answer(TaskState::Done, unit + " was stopped already");
     return ordered(now, Ask::Stop);
   }

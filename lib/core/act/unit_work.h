@@ -61,11 +61,13 @@ struct UnitOrder {
   bool start_hangs = false;        // so a process that is younger than the fault is replaced too
   bool lifts_start_limit = false;  // of systemd, because Fettle has a back-off of its own
   bool awaits_supervisor = false;  // a restart that systemd has scheduled is not brought forward
+  bool stays_stopped = false;      // `fettle up` does not start it at its own next start either
+  bool only_if_new = false;        // a process that has run for long is not stopped
 };
 
 class UnitWork {
  public:
-  enum class Ask : std::uint8_t { Nothing, Start, Stop, Restart, Kill };
+  enum class Ask : std::uint8_t { Nothing, Start, Stop, Restart, Kill, StayStopped };
   /// What follows. Without an answer it goes on with the next call; `again`: tick() is due then.
   struct Next {
     Ask ask = Ask::Nothing;

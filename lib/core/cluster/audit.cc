@@ -29,6 +29,8 @@ struct AsTyped {
     return (c.awaited == Awaits::Approval ? "approve " : "resume ") + number(c.run);
   }
   Text operator()(const command::Restart& c) const { return "restart " + few(c.names); }
+  Text operator()(const command::Stop& c) const { return "stop " + c.name; }
+  Text operator()(const command::Start& c) const { return "start " + c.name; }
   Text operator()(const command::RunPlaybook& c) const {
     return "run " + c.playbook + " --node " + c.node;
   }

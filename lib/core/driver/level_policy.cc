@@ -193,6 +193,10 @@ Status check_command_level(const State& state, const Command& command) {
   if (state.level < kGateAgreement && std::holds_alternative<command::Accept>(command)) {
     return needs_level(state, "`accept`", kGateAgreement);
   }
+  if (state.level < kGateOperatorStop && (std::holds_alternative<command::Stop>(command) ||
+                                          std::holds_alternative<command::Start>(command))) {
+    return needs_level(state, "`stop` or `start`", kGateOperatorStop);
+  }
   return {};
 }
 

@@ -231,6 +231,10 @@ void inherit(NodeState& heir, const NodeState& node, bool isolating) {
   heir.owner = node.owner;
   heir.out_until = node.out_until;
   heir.halted = node.halted;
+  if (node.stop && node.stop->stopped_at) {
+    heir.stop = node.stop;
+    heir.intended_stop = node.intended_stop;
+  }
   heir.work = node.work;
   if (heir.work && !heir.work->left) heir.work->run.reset();  // that run ends with the old name
   if (node.out_by.value != 0) heir.owner = Owner::Fettle;     // so does the planned restart

@@ -52,6 +52,7 @@
 #include "core/repair/preflight.h"
 #include "core/repair/restarts.h"
 #include "core/repair/runs.h"
+#include "core/repair/stops/operator_stop.h"
 #include "core/repair/traffic.h"
 #include "core/repair/weigh.h"
 #include "core/state/applying.h"
@@ -123,7 +124,8 @@ Time node_due(const State& state, const std::string& name, const NodeState& node
   const Time starts = node.start_until.ns == 0 ? kNever : node.start_until;
   return std::min({starts, node.weigh_at, node.mute_at, waiting_due(state, node),
                    maintenance_due(node), reminder_due(state, node), blind_due(state, name, node),
-                   unsent_due(state, name, node), node.planned_stop.until, start_due(node)});
+                   unsent_due(state, name, node), node.planned_stop.until, start_due(node),
+                   operator_stop_due(state, name)});
 }
 
 Time due_of_run(const State& state, const RunRow& row) {
@@ -221,6 +223,8 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                         [&](const command::Retry& c) { return retry(ap, c); },
                         [&](const command::Proceed& c) { return let_proceed(ap, c); },
                         [&](const command::Restart& c) { return restart(ap, c); },
+                        [&](const command::Stop& c) { return stop_nodes(ap, c); },
+                        [&](const command::Start& c) { return start_nodes(ap, c); },
                         [&](const command::RunPlaybook& c) { return run_playbook(ap, c); },
                         [&](const command::SteerRollout& c) { return steer_rollout(ap, c); },
                         [&](const command::SteerDrill& c) { return steer_drill(ap, c); },

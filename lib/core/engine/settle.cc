@@ -33,6 +33,7 @@
 #include "core/repair/runs.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/stops/intended_stop.h"
+#include "core/repair/stops/operator_stop.h"
 #include "core/repair/triggers.h"
 #include "core/repair/weigh.h"
 
@@ -55,6 +56,7 @@ std::size_t take(Applying& ap, const std::string& node) {
   if (was_found_stopped(ap.state, node) && take_late_stop(ap, node)) update_verdict(ap, node);
   open_after_restart(ap, node, false);
   continue_maintenance(ap, node);
+  continue_operator_stop(ap, node);
   withdraw_slow_restart(ap, node);
   weigh(ap, node);
   continue_intended_stop(ap, node);

@@ -240,7 +240,10 @@ void follow_harm(Applying& ap, NodeState& node, const NodeSpec& spec) {
     if (said == nullptr || said->host.start.boot == 0) continue;
     const StartReport& report = said->host.start;
     const std::uint64_t before = std::exchange(start.boots[host], report.boot);
-    if (before != 0 && before != report.boot) note_start_harm(ap, spec.name, StartHarm::Reboot);
+    if (before != 0 && before != report.boot) {
+      note_start_harm(ap, spec.name, StartHarm::Reboot);
+      if (node.stop) node.stop->rebooted = true;
+    }
     if (report.memory_kill && start.phase == Phase::Loading &&
         !std::exchange(start.memory_kill, true)) {
       note_start_harm(ap, spec.name, StartHarm::MemoryKill);

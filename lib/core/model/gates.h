@@ -174,5 +174,7 @@ inline constexpr std::uint32_t kGateLapsedOutages = 7;
 inline constexpr std::uint32_t kGateEndingStalls = 7;
 /// Probes that an ended process had passed do not make its successor healthy.
 inline constexpr std::uint32_t kGateNewProcess = 7;
+/// `fettle stop` and `fettle start` (repair/stops/operator_stop.h).
+inline constexpr std::uint32_t kGateOperatorStop = 7;
 
 }  // namespace fettle::core

@@ -23,6 +23,9 @@ enum class UnitKind : std::uint8_t { System, User, Container, Command, Up };
 UnitKind unit_kind(std::string_view unit);
 
 inline constexpr const char* kUpUnit = "fettle-up";
+/// Flags in the input of `unit.stop`, as UnitOrder has them.
+inline constexpr const char* kOnlyIfNew = "only_if_new";
+inline constexpr const char* kStaysStopped = "stays_stopped";
 
 /// A login name or a numeric user ID.
 bool is_user_name(std::string_view name);

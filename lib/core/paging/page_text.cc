@@ -410,7 +410,9 @@ std::string reminder_text(const State& state, const std::vector<std::string>& no
   return fit_alert(
              {{Needed, "An operator has kept " + first + " out of traffic since " + since + "."},
               {Useful, too},
-              {Needed, "If the work is over: fettle restore " + first}})
+              {Needed, (state.nodes.at(first).stop ? "It is stopped. To start it: fettle start "
+                                                   : "If the work is over: fettle restore ") +
+                           first}})
       .text;
 }
 

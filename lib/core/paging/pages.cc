@@ -282,7 +282,8 @@ void remind(Applying& ap, const ServiceSpec& service) {
   for (const NodeRow& row : ap.state.nodes.rows()) {
     if (!row.timed || row.service != service.name) continue;
     NodeState& node = ap.state.nodes.at(row.key);
-    const bool ends = (node.work ? node.work->until : node.out_until) != kNever;
+    const bool ends = (node.work ? node.work->until : node.out_until) != kNever ||
+                      (node.stop && node.stop->until);
     if ((!kept_out_by_person(node) && !is_planned_stop(node)) || ends) {
       node.reminded = Time{};
       continue;

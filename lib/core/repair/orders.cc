@@ -66,6 +66,7 @@ ClientAnswer stay_out(Applying& ap, const command::Isolate& command, const std::
   const bool ends = command.length.count() > 0;
   drop_work(ap, node);
   node.out_by = RunId{0};  // a planned restart leaves it out, too
+  if (node.stop) node.stop->holds_out = false;
   close_who_isolated(ap, command.node);
   is_peoples(ap.state, command.node);
   set_admin(ap, command.node, Admin::Isolated, Owner::Person, why);

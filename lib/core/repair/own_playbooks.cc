@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/unit_name.h"
 #include "core/repair/run_steps.h"
+#include "core/repair/runs.h"
 #include "core/repair/waits.h"
 
 namespace fettle::core {
@@ -94,6 +96,17 @@ class PlannedWorkSteps {
     playbook_.steps.push_back(std::move(step));
   }
   void restart(const std::string& node) { add(node, Does::Restart, "restart", Duration{0}); }
+  /// Spec::own has no step for these two, so they are made from the restart, as the actions
+  /// declare them.
+  void stop(const std::string& node) {
+    StepSpec& step = add_half_of_restart(node, "stop");
+    step.input[kStaysStopped] = true;
+  }
+  void start(const std::string& node) {
+    StepSpec& step = add_half_of_restart(node, "start");
+    step.input.erase("kill_after");
+    step.declared.means.destructive = step.declared.means.lowers = false;
+  }
   void await_health(const std::vector<std::string>& nodes) {
     for (const std::string& node : nodes) add(node, Does::AwaitHealth, "healthy", Duration{0});
   }
@@ -115,6 +128,14 @@ class PlannedWorkSteps {
   PlaybookSpec take() { return std::move(playbook_); }
 
  private:
+  StepSpec& add_half_of_restart(const std::string& node, const char* verb) {
+    add(node, Does::Restart, verb, Duration{0});
+    StepSpec& step = playbook_.steps.back();
+    step.action = std::string("unit.") + verb;
+    step.declared.means.does = Does::Work;
+    step.declared.means.reversible = true;
+    return step;
+  }
   void add(const std::string& node, Does does, const char* what, Duration timeout) {
     StepSpec step = own_step(spec_, does, node + "-" + what, timeout);
     step.node = node;
@@ -135,6 +156,45 @@ PlaybookSpec restart_playbook(const Spec& spec,
   for (const std::vector<std::string>& nodes : groups) {
     steps.leave(nodes);
     steps.restart(nodes.front());
+    steps.await_health(nodes);
+    steps.come_back(nodes);
+  }
+  return steps.take();
+}
+
+PlaybookSpec stop_playbook(const Spec& spec, const std::vector<std::vector<std::string>>& groups,
+                           StopKind kind) {
+  // After a boot, systemd or the container runtime may not respond yet.
+  constexpr RetryPolicy kAfterBoot{
+      .count = 10, .delay = std::chrono::seconds(3), .backoff_permille = 1000};
+  PlannedWorkSteps steps(spec, std::string(kOperatorStop));
+  if (kind != StopKind::Repeated) {
+    std::vector<std::string> all;
+    for (const auto& nodes : groups) all.insert(all.end(), nodes.begin(), nodes.end());
+    steps.leave(all);
+  }
+  for (const std::vector<std::string>& nodes : groups) steps.stop(nodes.front());
+  PlaybookSpec playbook = steps.take();
+  playbook.intended_stop = true;
+  for (StepSpec& step : playbook.steps) {
+    if (kind == StopKind::Repeated) {
+      step.retry = kAfterBoot;
+      step.input[kOnlyIfNew] = true;
+      // A container's first process ignores SIGTERM until it has a handler, and would load its
+      // model.
+      step.input["kill_after"] = Duration(std::chrono::seconds(2));
+    }
+    if (step.declared.means.lowers) step.timeout = 2 * kStopsWithin;
+    if (kind == StopKind::Forced && step.declared.means.does == Does::AwaitIdle)
+      step.on_failure = OnFailure::Continue;
+  }
+  return playbook;
+}
+
+PlaybookSpec start_playbook(const Spec& spec, const std::vector<std::vector<std::string>>& groups) {
+  PlannedWorkSteps steps(spec, std::string(kOperatorStart));
+  for (const std::vector<std::string>& nodes : groups) {
+    steps.start(nodes.front());
     steps.await_health(nodes);
     steps.come_back(nodes);
   }

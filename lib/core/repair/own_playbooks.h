@@ -27,6 +27,19 @@ PlaybookSpec restart_playbook(const Spec& spec,
 PlaybookSpec rollout_playbook(const Spec& spec, const std::vector<std::string>& group,
                               const StepSpec& change, bool restart);
 
+inline constexpr std::string_view kOperatorStop = "operator-stop";
+inline constexpr std::string_view kOperatorStart = "operator-start";
+enum class StopKind : std::uint8_t {
+  Drained,  // a request that outlasts `drain_timeout` holds it back
+  Forced,   // such a request is cut
+  Repeated  // the nodes are out of traffic already
+};
+/// The nodes of all groups leave traffic, and each group's unit is stopped.
+PlaybookSpec stop_playbook(const Spec& spec, const std::vector<std::vector<std::string>>& groups,
+                           StopKind kind);
+/// One group after the other is started, and returns once it is healthy.
+PlaybookSpec start_playbook(const Spec& spec, const std::vector<std::vector<std::string>>& groups);
+
 /// One step, by which the node's host breaks it as the drill says, or ends that.
 PlaybookSpec drill_playbook(const Spec& spec, const DrillSpec& drill, const std::string& node,
                             Does does);

@@ -25,31 +25,6 @@
 namespace fettle::core {
 namespace {
 
-/// The nodes that are named, and those of the services that are; each once.
-Result<std::vector<std::string>> nodes_of(const Applying& ap,
-                                          const std::vector<std::string>& names) {
-  std::vector<std::string> nodes;
-  const auto add = [&nodes](const std::string& node) {
-    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
-  };
-  for (const std::string& name : names) {
-    const ServiceSpec* service = ap.service(name);
-    if (ap.state.nodes.contains(name)) {
-      add(name);
-    } else if (service == nullptr) {
-      return fail(Code::NotFound, "no node and no service named " + name);
-    } else {
-      for (const NodeSpec& node : service->nodes) {
-        if (node.role != NodeRole::Leaving) add(node.name);
-      }
-    }
-  }
-  if (nodes.empty()) return fail(Code::Invalid, "no node is named");
-  if (nodes.size() <= kRestartNodesMax) return nodes;
-  return fail(Code::Invalid, "more than " + std::to_string(kRestartNodesMax) +
-                                 " nodes: restart them in several parts");
-}
-
 /// `node` is restarted with the unit of `named`.
 std::optional<Error> refusal_of(const Applying& ap, const std::string& named,
                                 const std::string& node, Waivers waivers) {
@@ -87,6 +62,30 @@ void end_vain_wait(Applying& ap, const std::string& name, const std::string& why
 }
 
 }  // namespace
+
+Result<std::vector<std::string>> named_nodes(const Applying& ap,
+                                             const std::vector<std::string>& names) {
+  std::vector<std::string> nodes;
+  const auto add = [&nodes](const std::string& node) {
+    if (std::ranges::find(nodes, node) == nodes.end()) nodes.push_back(node);
+  };
+  for (const std::string& name : names) {
+    const ServiceSpec* service = ap.service(name);
+    if (ap.state.nodes.contains(name)) {
+      add(name);
+    } else if (service == nullptr) {
+      return fail(Code::NotFound, "no node and no service named " + name);
+    } else {
+      for (const NodeSpec& node : service->nodes) {
+        if (node.role != NodeRole::Leaving) add(node.name);
+      }
+    }
+  }
+  if (nodes.empty()) return fail(Code::Invalid, "no node is named");
+  if (nodes.size() <= kRestartNodesMax) return nodes;
+  return fail(Code::Invalid, "more than " + std::to_string(kRestartNodesMax) +
+                                 " nodes: restart them in several parts");
+}
 
 const Run* planned_run_at(const State& state, const std::string& node) {
   for (const Run& run : runs_at(state, node)) {
@@ -186,7 +185,7 @@ bool can_restart(const State& state, const std::string& node) {
 }
 
 ClientAnswer restart(Applying& ap, const command::Restart& command) {
-  const auto nodes = nodes_of(ap, command.names);
+  const auto nodes = named_nodes(ap, command.names);
   if (!nodes) return refused(nodes.error());
   for (const std::string& node : *nodes) {
     if (const auto why = why_no_restart(ap.state, node)) return refused(*why);

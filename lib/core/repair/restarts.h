@@ -24,6 +24,9 @@ bool can_restart(const State& state, const std::string& node);
 /// A fresh start mends it. Another model comes back the same, and so does a faulty GPU.
 bool mended_by_restart(const NodeState& node);
 
+/// The nodes that are named, and those of the services that are; each once.
+Result<std::vector<std::string>> named_nodes(const Applying& ap,
+                                             const std::vector<std::string>& names);
 /// Nodes that run as the same unit are restarted together. One that nobody named is, too.
 std::vector<std::vector<std::string>> by_unit(const Spec& spec,
                                               const std::vector<std::string>& nodes);

@@ -26,6 +26,7 @@
 #include "core/repair/rungs.h"
 #include "core/repair/standby.h"
 #include "core/repair/stops/intended_stop.h"
+#include "core/repair/stops/operator_stop.h"
 #include "core/repair/traffic.h"
 #include "core/repair/waits.h"
 #include "core/state/run_facts.h"
@@ -50,6 +51,7 @@ void tell(Applying& ap, const Run& run, std::string kind, std::string value, std
 }
 
 void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
+  finish_operator_stop(ap, run, state);
   for (const StepProgress& step : run.steps) {
     if (run.planned) open_after_restart(ap, step.node, true);
     end_start_order(ap, run, step.node);

@@ -15,6 +15,7 @@
 #include "core/repair/attempts.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/next/start_steps.h"
+#include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/slow_restart.h"
@@ -205,7 +206,8 @@ Wait health_wait(const State& state, const Run& run) {
     Wait wait{.reason = "waits until " + name + " is healthy",
               .late = name + " was not healthy within " + to_string(step.timeout) +
                       (node.reason.empty() ? "" : ": " + node.reason)};
-    if (!is_own && !is_slow_restart(state, run) && !(run.planned && run.origin == Origin::File))
+    if (!is_own && !is_slow_restart(state, run) && !(run.planned && run.origin == Origin::File) &&
+        run.playbook != kOperatorStart)
       return wait;
     const bool seen = has_ended_or_hangs(state, name);
     if (!seen && !runtime_reports_exit(state, node)) return wait;

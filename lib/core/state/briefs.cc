@@ -14,22 +14,23 @@ NodeBrief brief_of(const NodeState& node) {
   const bool ends = node.weigh_at != kNever || node.mute_at != kNever || is_stalled(node) ||
                     node.waits_until.ns != 0 || node.start.hangs_at != kNever;
   const bool planned =
-      is_planned_stop(node) || node.planned_stop.until != kNever || node.intended_stop;
+      is_planned_stop(node) || node.planned_stop.until != kNever || node.intended_stop || node.stop;
   // Whether it may serve depends on how many of its peers do.
   const bool differs = is_bad(node.verdict) && node.cause == Outcome::Differs;
-  return {.service = node.service,
-          .last_incident = node.last_incident,
-          .traffic_index = node.traffic_index,
-          .place = node.place,
-          .role = node.role,
-          .verdict = node.verdict,
-          .admin = node.admin,
-          .isolation_in_doubt = node.isolation_in_doubt,
-          .stands_in = !node.stands_for.empty(),
-          .pending = !node.pending_hosts.empty(),
-          .stalled = is_stalled(node),
-          .calm = in_place && !node.waits && !node.work && !doubt && !owed && !differs,
-          .timed = counts || ends || planned || node.work || kept_out_by_person(node)};
+  return {
+      .service = node.service,
+      .last_incident = node.last_incident,
+      .traffic_index = node.traffic_index,
+      .place = node.place,
+      .role = node.role,
+      .verdict = node.verdict,
+      .admin = node.admin,
+      .isolation_in_doubt = node.isolation_in_doubt,
+      .stands_in = !node.stands_for.empty(),
+      .pending = !node.pending_hosts.empty(),
+      .stalled = is_stalled(node),
+      .calm = in_place && !node.waits && !node.work && !node.stop && !doubt && !owed && !differs,
+      .timed = counts || ends || planned || node.work || kept_out_by_person(node)};
 }
 
 IncidentBrief brief_of(const Incident& incident) {

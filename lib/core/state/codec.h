@@ -101,6 +101,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateKeepTrying, v.start);
   since(ar, kGateTriggers, v.stopped_by, v.triggers);
   since(ar, kGateStopTable, v.intended_stop, v.owed_return);
+  since(ar, kGateOperatorStop, v.stop);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -492,6 +493,14 @@ void fields(Archive& ar, Note& v) {
 }
 template <typename Archive>
 void fields(Archive& ar, Accept& v) {
+  ar(v.name, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Stop& v) {
+  ar(v.name, v.length, v.force, v.cut_requests, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, Start& v) {
   ar(v.name, v.by, v.reason);
 }
 }  // namespace command

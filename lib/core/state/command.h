@@ -307,6 +307,20 @@ struct Accept {
   std::string by;
   std::string reason;
 };
+/// Stops a node, or all nodes of a service (core/repair/stops/operator_stop.h).
+struct Stop {
+  std::string name;
+  Duration length{0};  // then they are started; 0: only on an order
+  bool force = false;  // as in Waivers
+  bool cut_requests = false;
+  std::string by;
+  std::string reason;
+};
+struct Start {
+  std::string name;
+  std::string by;
+  std::string reason;
+};
 }  // namespace command
 
 using Command = std::variant<
@@ -319,7 +333,8 @@ using Command = std::variant<
     command::Silence, command::EndSilence, command::WindowOpened, command::WindowClosed,
     command::SteerRollout, command::SteerDrill, command::DrillDue, command::PlaybookAsks,
     command::Rollback, command::CreateToken, command::RevokeToken, command::Join,
-    command::RenewCertificate, command::RevokeKeys, command::Note, command::Accept>;
+    command::RenewCertificate, command::RevokeKeys, command::Note, command::Accept, command::Stop,
+    command::Start>;
 
 /// What the log carries: the command and its stamps.
 struct LogEntry {

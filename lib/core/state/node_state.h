@@ -90,6 +90,24 @@ void fields(Archive& ar, PlannedStop& v) {
   ar(v.sign, v.spent, v.cause, v.starting, v.since, v.until);
 }
 
+/// `fettle stop` (repair/stops/operator_stop.h).
+struct OperatorStop {
+  std::string by;
+  std::string reason;
+  WallTime since;
+  /// Of `--for`. It is wall time, because engine time stands still while no voter runs.
+  std::optional<WallTime> until;
+  RunId run{0};                    // of the newest order
+  std::optional<Time> stopped_at;  // nothing: the node is still being drained or stopped
+  bool holds_out = false;          // the stop has taken it out of traffic
+  bool rebooted = false;           // its host has booted since, which may have started it
+};
+template <typename Archive>
+void fields(Archive& ar, OperatorStop& v) {
+  prose(ar, v.by, v.reason);
+  ar(v.since, v.until, v.run, v.stopped_at, v.holds_out, v.rebooted);
+}
+
 /// How the canary of a node stands (core/health/canaries.h).
 struct CanaryStand {
   enum class How : std::uint8_t {
@@ -208,6 +226,7 @@ struct NodeState {
   std::map<std::string, TriggerState> triggers;  // by playbook
   std::optional<Time> intended_stop;             // when it began (repair/stops/intended_stop.h)
   bool owed_return = false;  // a freeze has cut its drain short, and does not hold back its return
+  std::optional<OperatorStop> stop;
 };
 
 inline bool is_held_stopped(const NodeState& node) {

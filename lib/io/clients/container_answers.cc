@@ -246,6 +246,7 @@ void add_event(ContainerEvents& events, const ContainerEvent& event) {
   const std::string& action = event.action;
   const bool ends = action == "kill" && kEndingSignals.contains(event.signal);
   if (action == "die" || action == "died") {
+    events.earlier_deaths = {events.died, events.earlier_deaths[0]};
     events.died = event.at;
     events.exit_code = event.exit_code;
     events.cleaned_up = false;

@@ -107,6 +107,7 @@ struct ContainerEvents {
   core::WallTime stopped;    // somebody's `stop` or `kill` was carried out
   std::string exit_code;     // of the newest end
   bool cleaned_up = false;   // by Podman, since then
+  std::array<core::WallTime, 2> earlier_deaths{};  // before `died`, the newest first
 };
 /// Events come in the order in which they happened.
 void add_event(ContainerEvents& events, const ContainerEvent& event);

@@ -18,6 +18,7 @@ namespace fettle::io {
 namespace {
 
 constexpr std::size_t kLineBytesMax = 1024;
+constexpr std::size_t kEntryBytesMax = std::size_t{1} << 20U;
 
 std::string field_of(sd_journal* journal, const std::string& name,
                      std::size_t bytes_max = kLineBytesMax) {
@@ -84,9 +85,9 @@ std::string cursor_of(sd_journal* journal) {
   return std::unique_ptr<char, decltype(&std::free)>(raw, std::free).get();
 }
 
-/// The cursor of the first entry of the newest run in this boot. Empty: there is none.
-std::string start_of_newest_run(std::vector<std::string> fields) {
-  if (const std::string boot = this_boot(); !boot.empty()) fields.push_back(boot);
+/// The cursor of the first entry of the newest run. Empty: there is none.
+std::string start_of_newest_run(std::vector<std::string> fields, const std::string& boot) {
+  if (!boot.empty()) fields.push_back(boot);
   const Journal newest = open_journal(fields);
   if (!newest || sd_journal_previous(newest.get()) <= 0) return "";
   const bool has_invocation = !field_of(newest.get(), "_SYSTEMD_INVOCATION_ID").empty();
@@ -99,9 +100,34 @@ std::string start_of_newest_run(std::vector<std::string> fields) {
 
 }  // namespace
 
+JournalStart journal_of_start(const std::string& unit, bool previous, std::size_t lines_max) {
+  const std::vector<std::string> fields = fields_of_unit(unit);
+  const Journal opened = open_journal(fields);
+  sd_journal* journal = opened.get();
+  if (journal == nullptr || sd_journal_previous(journal) <= 0) return {};
+  sd_journal_set_data_threshold(journal, kEntryBytesMax);
+  JournalStart start{.has_unit = true};
+  if (previous && (sd_journal_seek_cursor(journal, start_of_newest_run(fields, "").c_str()) < 0 ||
+                   sd_journal_next(journal) <= 0 || sd_journal_previous(journal) <= 0))
+    return start;
+  const std::string run = run_of_entry(journal);
+  start.position = run + " " + cursor_of(journal);
+  LineSplitter splitter;
+  while (start.lines.size() < lines_max && run_of_entry(journal) == run) {
+    std::vector<std::string> lines;
+    splitter.finish(field_of(journal, "MESSAGE", kEntryBytesMax),
+                    [&](const std::string& line) { lines.push_back(line); });
+    start.lines.insert(start.lines.end(), lines.rbegin(), lines.rend());
+    if (sd_journal_previous(journal) <= 0) break;
+  }
+  start.lines.resize(std::min(start.lines.size(), lines_max));
+  std::ranges::reverse(start.lines);
+  return start;
+}
+
 Result<LogRead> follow_journal(const std::string& unit, const std::string& position,
                                const TakeLine& take) {
-  constexpr std::size_t kEntriesMax = 200'000, kEntryBytesMax = std::size_t{1} << 20U;
+  constexpr std::size_t kEntriesMax = 200'000;
   const std::string suppressed = "a596d6fe7bfa4994828e72309e95d61e";  // of journald's catalogue
   const std::vector<std::string> fields = fields_of_unit(unit);
   const Journal opened = open_journal(fields);
@@ -118,7 +144,7 @@ Result<LogRead> follow_journal(const std::string& unit, const std::string& posit
   const std::string cursor = position.substr(position.find(' ') + 1);
   const bool resumes = !cursor.empty() && sd_journal_seek_cursor(journal, cursor.c_str()) >= 0;
   if (!resumes) {
-    const std::string first = start_of_newest_run(fields);
+    const std::string first = start_of_newest_run(fields, this_boot());
     if (first.empty() || sd_journal_seek_cursor(journal, first.c_str()) < 0) return LogRead{};
   }
   LogRead read{.position = position};

@@ -18,6 +18,14 @@ std::pair<std::vector<std::string>, core::WallTime> journal_tail(const std::stri
                                                                  std::size_t lines_max,
                                                                  core::WallTime since);
 
+struct JournalStart {
+  bool has_unit = false;           // the journal has a line of the unit that this user may read
+  std::vector<std::string> lines;  // the oldest first
+  std::string position;            // for follow_journal(); empty: there is no such start
+};
+/// The last lines of the unit's newest run, or of the one before, also from an earlier boot.
+JournalStart journal_of_start(const std::string& unit, bool previous, std::size_t lines_max);
+
 /// The unit's lines after `position`, or else those of its newest run in this boot. One call reads
 /// a bounded number, and the next goes on. Lines that journald's rate limit dropped are `skipped`.
 Result<LogRead> follow_journal(const std::string& unit, const std::string& position,

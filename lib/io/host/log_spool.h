@@ -1,6 +1,5 @@
 // LogSpool: the newest lines of an engine's output, in memory that another process of the same user
-// can read. So a fettled that starts late, or anew, misses nothing, and no user's text reaches a
-// disk.
+// can read. So a fettled that starts late, or anew, misses nothing.
 #pragma once
 
 #include <string>

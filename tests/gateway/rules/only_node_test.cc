@@ -30,6 +30,22 @@ Duration until_sent(Rig& gateway, const std::string& word) {
   return gateway.time - began;
 }
 
+TEST(OnlyNode, AfterAnOperatorsStopNoRequestWaits) {
+  Rig gateway({"a"});
+  gateway.kill("a");
+  const Client& waiting = gateway.ask(chat("before"));
+  pass_start(gateway, 1);
+  ASSERT_FALSE(waiting.ended);
+  gateway.order(Suspicions{.service = "s", .stopped = true, .starts_in = seconds(90)});
+  const Client& later = gateway.ask(chat("after"));
+  gateway.pass(kTick);
+  for (const Client* client : {&waiting, &later}) {
+    EXPECT_EQ(client->status, 503);
+    EXPECT_EQ(client->error(), "stopped");
+    EXPECT_TRUE(client->bytes.contains("in about 2 minutes"));
+  }
+}
+
 TEST(OnlyNode, ARescuedRequestWaitsUntilItHasServedSoFailedStartsCostNothing) {
   for (const bool by_user : {false, true}) {
     Rig gateway({"a"});

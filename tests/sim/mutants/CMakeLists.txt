@@ -10,7 +10,8 @@ fettle_together(gateway_rules_mutants)
 fettle_slow(gateway_rules_mutants)
 
 # The test of the stop table. It is no story: it has no recording, and names the built-in playbooks.
-add_executable(stop_table_mutants tests_main.cc ${CMAKE_SOURCE_DIR}/tests/core/repair/stop_table_test.cc)
+add_executable(stop_table_mutants tests_main.cc ${CMAKE_SOURCE_DIR}/tests/core/repair/stop_table_test.cc
+  ${CMAKE_SOURCE_DIR}/tests/core/repair/operator_stop_test.cc)
 target_link_libraries(stop_table_mutants PRIVATE fettle_core_mutants GTest::gtest)
 set_target_properties(stop_table_mutants PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 fettle_slow(stop_table_mutants)

@@ -208,6 +208,45 @@ story('uninstall leaves a private script that runs the plain engine', async (use
   assert.match(await user.fettle(4, uninstall), /Nothing is installed as plain/);
 });
 
+story('a stop outlasts `fettle up` and alerts nobody, and the log is kept', async (user) => {
+  const receiver = await user.receiver();
+  write(user, `echo >>starts; echo "start $(wc -l <starts)"; exec ${engine(await freePort())}`);
+  const args = ['--name', 'chat', '--receiver', receiver.url, ...SCRIPT];
+  let up = await user.up(args);
+  await up.says(/is healthy/);
+  assert.match(await user.fettle(4, ['logs', '--previous']), /no output of an earlier start/);
+  assert.match(await user.fettle(2, ['stop', '--for', 'soon']), /not a valid duration/);
+  assert.match(await user.fettle(0, ['stop', '--for', '1h']), /chat is stopped. Fettle starts it at/);
+  assert.deepStrictEqual(user.processes(ENGINE), []);
+  process.kill(up.pid, 'SIGTERM');
+  await up.ended();
+  const log = await user.fettle(0, ['logs']);
+  assert.match(log, /^start 1$/m);
+  assert.doesNotMatch(log, /fettle:/);
+  const file = path.join(user.env.XDG_STATE_HOME, 'fettle/chat/output.log');
+  assert.strictEqual(fs.statSync(file).mode & 0o077, 0);
+
+  up = await user.up(args);
+  await shows(user, ['status'], /chat is stopped on purpose[^]*stopped by .* until .*[^]*fettle start chat/);
+  const refused = await fetch(`http://127.0.0.1:${user.port}/v1/chat/completions`, {method: 'POST', body: '{}'});
+  assert.deepStrictEqual([refused.status, (await refused.json()).error.code], [503, 'stopped']);
+  assert.ok(Number(refused.headers.get('retry-after')) > 3000);
+  await user.fettle(0, ['start']);
+  await user.isWhole(user.chat('hello'));
+  assert.match(await user.fettle(0, ['logs', 'chat']), /^start 2$/m);
+  assert.match(await user.fettle(0, ['logs', '--previous']), /^start 1$/m);
+  assert.deepStrictEqual(receiver.deliveries, []);
+});
+
+story('the log has a bound on its size', async (user) => {
+  write(user, 'for i in 1 2 3 4 5 6 7 8 9 10; do seq 200000; sleep 0.2; done; echo the end; exit 3');
+  await user.fettle(3, ['up', '--name', 'loud', ...SCRIPT]);
+  const folder = path.join(user.env.XDG_STATE_HOME, 'fettle/loud');
+  const sizes = fs.readdirSync(folder).filter((name) => name.includes('output')).map((name) => fs.statSync(path.join(folder, name)).size);
+  assert.deepStrictEqual(sizes.map((size) => size <= 4 << 20), [true, true]);
+  assert.strictEqual(await user.fettle(0, ['logs', '-n', '1']), 'the end\n');
+});
+
 story('a new model and key are learned, and an edited file is reloaded', async (user) => {
   const port = await freePort();
   write(user, `exec ${engine(port)}`);

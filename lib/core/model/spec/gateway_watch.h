@@ -39,6 +39,8 @@ struct GatewayWatch {
   /// With `planned_start`. Below kGateOutageWatch it is not sent, and is the profiles' limit.
   Duration usual_start = std::chrono::minutes(15);
   bool judges_work = false;  // as ServiceSpec has it
+  bool stopped = false;      // by `fettle stop`, so no request waits
+  std::optional<WallTime> stopped_until;
 
   /// For how long it is usual now that a request waits for a node; nothing: not at all.
   [[nodiscard]] std::optional<Duration> usual_hold() const {
@@ -57,6 +59,7 @@ void fields(Archive& ar, GatewayWatch& v) {
   since(ar, kGateRestartInPlace, v.planned_start);
   since(ar, kGateOutageWatch, v.usual_start);
   since(ar, kGateAnyServer, v.judges_work);
+  since(ar, kGateOperatorStop, v.stopped, v.stopped_until);
 }
 
 }  // namespace fettle::core

@@ -6,6 +6,7 @@
 #include "core/health/outages.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/next/runner_repair.h"
+#include "core/repair/stops/operator_stop.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 
@@ -35,12 +36,22 @@ bool has_proven_hang(const State& state, const ServiceSpec& service, const std::
 /// The node serves, or will without an operator.
 bool serves_soon(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
-  if (node.intended_stop) return !node.halted || node.start.ordered;
+  if (node.intended_stop) return (!node.halted && !node.stop) || node.start.ordered;
   if (planned_work_at(state, name).value != 0 || is_restarting_in_place(state, name)) return true;
   if (kept_out_by_person(node)) return false;
   if (!is_unfit(node) || may_be_loading(state, node)) return true;
   const NextAct::What next = next_act(state, name).what;
   return next != NextAct::What::Nothing && next != NextAct::What::Operator;
+}
+
+/// Of a stopped service. Nothing: each stop lasts until an operator ends it.
+std::optional<WallTime> first_start(const State& state, const ServiceSpec& service) {
+  std::optional<WallTime> first;
+  for (const NodeSpec& spec : service.nodes) {
+    const std::optional<WallTime>& until = state.nodes.at(spec.name).stop->until;
+    if (until && (!first || *until < *first)) first = until;
+  }
+  return first;
 }
 
 }  // namespace
@@ -71,6 +82,8 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
   // Only now, because a node's next act is much work to find.
   const auto returns = [&](const NodeSpec& spec) { return serves_soon(state, spec.name); };
   watch.recovering = watch.recovering || std::ranges::any_of(service.nodes, returns);
+  watch.stopped = is_service_stopped(state, service);
+  if (watch.stopped) watch.stopped_until = first_start(state, service);
   return watch;
 }
 

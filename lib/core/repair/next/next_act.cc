@@ -117,6 +117,16 @@ NextAct of_long_start(const State& state, const NodeState& node, Time until) {
                         "start_period"});
 }
 
+NextAct of_operator_stop(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  const std::string command = "fettle start " + name;
+  if (!node.stop->until)
+    return {.text = "It stays stopped, and nobody is alerted. To start it: " + command};
+  return {What::Wait, state.now + std::chrono::milliseconds(node.stop->until->ms - state.wall.ms),
+          "Fettle starts it at " + clock_time(*node.stop->until, state.wall) +
+              ", and alerts nobody until then. To start it now: " + command};
+}
+
 std::string harm_in_words(StartHarm harm) {
   if (harm == StartHarm::MemoryKill) return "a kill for memory";
   return harm == StartHarm::Reboot ? "a reboot of its host" : "a neighbour's failure";
@@ -411,6 +421,7 @@ std::string_view to_string(NextAct::What what) {
 NextAct next_act(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec* service = find_service(state.spec, node.service);
+  if (node.stop) return next::of_operator_stop(state, name);
   if (is_planned_stop(node))
     return next::with_usual_start(state, node, next::of_planned_stop(state, node));
   if (service == nullptr || !node.incident || kept_out_by_person(node)) return {};

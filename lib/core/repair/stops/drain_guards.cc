@@ -6,6 +6,7 @@
 #include "core/health/hangs.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
+#include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/stops/run_phases.h"
@@ -15,12 +16,15 @@
 namespace fettle::core::stops {
 namespace {
 
-/// An only node serves until no request runs in its unit, for `drain_timeout` at most.
+/// An only node serves until no request runs in its unit, for `drain_timeout` at most. A stop
+/// gains nothing by that.
 std::optional<Hold> idle_moment_hold(const State& state, const Run& run) {
   const StepProgress& step = run.steps[run.step];
   const ServiceSpec& service = *find_service(state.spec, state.nodes.at(step.node).service);
   const Time until = step.began + service.traffic.drain_timeout;
-  if (until <= state.now || step.attempt > 0 || holds_out(state, run)) return std::nullopt;
+  if (until <= state.now || step.attempt > 0 || holds_out(state, run) ||
+      run.playbook == kOperatorStop)
+    return std::nullopt;
   for (const StepProgress& leaves : run.steps | std::views::drop(run.step)) {
     if (leaves.means.does != Does::TakeOut) break;
     if (!is_only_node(state, leaves.node) || cuts_answers(state, leaves.node)) continue;
@@ -131,7 +135,8 @@ std::optional<std::string> why_drain_failed(const State& state, const Run& run) 
     return std::nullopt;
   return step.node +
          " still has requests after its drain, and is the only node, so it gets its traffic "
-         "back. To restart it all the same: --force";
+         "back. To " +
+         (run.playbook == kOperatorStop ? "stop" : "restart") + " it all the same: --force";
 }
 
 std::optional<std::string> why_needed_back(const State& state, const Run& run) {

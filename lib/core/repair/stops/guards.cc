@@ -89,6 +89,13 @@ std::optional<Hold> last_of_several_hold(const State& state, const StopRequest& 
   return last == holds.end() ? std::nullopt : std::optional(*last);
 }
 
+/// At admission of `fettle stop`.
+std::optional<Hold> lasting_stop_hold(const State& state, const StopRequest& request) {
+  if (is_only_node(state, request.node)) return std::nullopt;
+  const std::vector<Hold> holds = why_not_restart(state, request.node);
+  return holds.empty() ? std::nullopt : std::optional(holds.front());
+}
+
 bool is_harmful_in_panic(const StopRequest& request) {
   if (request.run == nullptr)
     return request.initiator != Initiator::Trigger || stops_own_unit(request);
@@ -98,6 +105,7 @@ bool is_harmful_in_panic(const StopRequest& request) {
 
 /// The guards that depend on how far a run has come.
 std::optional<Hold> hold_of_step(Guard guard, const State& state, const StopRequest& request) {
+  if (request.lasts && guard == Guard::Capacity) return lasting_stop_hold(state, request);
   if (request.run == nullptr)
     return guard == Guard::Capacity ? last_of_several_hold(state, request) : std::nullopt;
   const Run& run = *request.run;
@@ -133,7 +141,7 @@ std::optional<Hold> hold_of(Guard guard, const State& state, const StopRequest& 
       return window_hold(state, subject);
     case Guard::Taken:
       return hold_if(is_own && ((node.owner == Owner::Person && node.out_by.value == 0) ||
-                                is_planned_stop(node)),
+                                is_planned_stop(node) || node.stop),
                      "an operator has stopped it or taken charge of it");
     case Guard::Rollout:
       return hold_if(open_rollout(state, node.service) != nullptr || is_drilled(state, subject),

@@ -25,6 +25,7 @@ struct StopRequest {
   const Run* run = nullptr;  // null at admission
   std::string only;          // asks for this node of the unit alone; empty: for all of them
   TakeCensus census;
+  bool lasts = false;  // `fettle stop`, for which a capacity that forbids it now may never return
 };
 
 struct Objection {
