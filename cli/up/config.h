@@ -34,7 +34,8 @@ struct Settings {
   std::string receiver_kind;
   std::optional<core::SourceFile> file;  // --file
   std::map<std::string, std::string> file_secrets;
-  std::string folder;  // in which the command runs; empty: this process's
+  std::string folder;                    // in which the command runs; empty: this process's
+  std::vector<std::string> environment;  // of the command, as NAME=value
   std::optional<setup::InPlace> in_place;
   bool has_gateway = true;                      // without one, `listen` is the engine's address
   bool chooses_port = false;                    // `listen` gives way to the engine

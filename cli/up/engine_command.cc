@@ -37,6 +37,15 @@ std::string value_in_command(const setup::Words& command, const std::string& fla
   return "";
 }
 
+setup::Words with_variables(setup::Words environment,
+                            const std::map<std::string, std::string>& variables) {
+  std::erase_if(environment, [&](const std::string& entry) {
+    return variables.contains(entry.substr(0, entry.find('=')));
+  });
+  for (const auto& [name, value] : variables) environment.push_back(name + "=" + value);
+  return environment;
+}
+
 std::string gpu_request_in(const setup::Words& arguments, const setup::Words& environment) {
   const auto flag = [&](const char* name) { return value_in_command(arguments, name); };
   if (!flag("--rpc").empty() || flag("--device") == "none" || flag("-dev") == "none") return "";

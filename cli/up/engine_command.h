@@ -1,6 +1,7 @@
 // What the COMMAND of `fettle up -- COMMAND` and its processes say about the engine. Pure.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -14,6 +15,10 @@ Status check_command(const setup::Words& command);
 
 /// The value of `--flag VALUE` or `--flag=VALUE`. Empty: the command has none.
 std::string value_in_command(const setup::Words& command, const std::string& flag);
+
+/// `environment`, whose words are NAME=value, with `variables` set.
+setup::Words with_variables(setup::Words environment,
+                            const std::map<std::string, std::string>& variables);
 
 /// The flag or variable by which an engine is told to use a GPU of this host. Empty: none does.
 std::string gpu_request_in(const setup::Words& arguments, const setup::Words& environment);

@@ -52,10 +52,14 @@ void EngineFollower::take_facts(const Result<core::UnitFacts>& facts) {
   if (!facts || !link_) return;
   main_ = facts->active == "active" ? static_cast<pid_t>(facts->pid) : 0;
   if (facts->invocation != start_.invocation) {
+    events_.on_start();
     start_ = {.invocation = facts->invocation,
               .search = std::make_shared<EngineSearch>(settings_, guard_),
               .began = io::Loop::now(),
               .before = record_};
+    // A new command may have a new port, unless that could be of another server of the old one.
+    if (SharedState::get().trial.was_started_last() && record_.other_ports.empty())
+      start_.before = {};
     next_.start(kSearchGapMin, [this] { poll(); });
   }
   for (const io::LoggedLine& line : link_->state().log) {

@@ -16,6 +16,7 @@ class EngineFollower {
     std::function<void(const FoundServer& engine, const std::vector<Server>& others)> on_found;
     std::function<void(const OwnAlert&)> on_alert;
     std::function<void(const std::string& line)> on_wait;
+    std::function<void()> on_start;  // before the settings and the record are read for it
   };
 
   /// `settings` and `record` outlive it. The record is that of the start before, if it has a port.

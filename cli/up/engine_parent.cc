@@ -17,11 +17,13 @@
 #include <utility>
 
 #include "actions/error_line.h"
+#include "base/bytes.h"
 #include "base/text.h"
 #include "cli/up/engine_output.h"
 #include "cli/up/folder.h"
 #include "cli/up/leftovers.h"
 #include "cli/up/shared_state.h"
+#include "cli/up/user_unit.h"
 #include "io/host/engine_link.h"
 #include "io/host/proc_files.h"
 #include "io/host/process_stat.h"
@@ -37,11 +39,14 @@ using Ask = core::UnitWork::Ask;
 constexpr core::Duration kOrderedStopWithin = std::chrono::seconds(90);
 constexpr core::Duration kLastStopWithin = std::chrono::seconds(10);
 constexpr core::Duration kTrackerEndsWithin = std::chrono::seconds(5);
+constexpr core::Duration kFailedTrialStopsWithin = std::chrono::seconds(5);
+constexpr core::Duration kTrialCheckEvery = std::chrono::milliseconds(500);
 constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
 
 /// Runs between fork and exec, so it allocates nothing. `failure` is printed if exec fails.
-[[noreturn]] void become_engine(const std::vector<char*>& argv, const EngineOutput& output,
-                                const std::string& folder, std::string_view failure) {
+[[noreturn]] void become_engine(const std::vector<char*>& argv, std::vector<char*>& environment,
+                                const EngineOutput& output, const std::string& folder,
+                                std::string_view failure) {
   constexpr int kNotExecutable = 126, kNotFound = 127;
   setsid();
   prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -51,6 +56,7 @@ constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, nullptr);
+  environ = environment.data();
   if (folder.empty() || chdir(folder.c_str()) == 0) execvp(argv.front(), argv.data());
   const int code = errno;
   for (const std::string_view part : {failure, {strerrordesc_np(code)}, {"\n"}}) {
@@ -60,14 +66,31 @@ constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
 }
 
 /// UnitFacts::command, by which fettled checks that the program and its model still exist.
-std::vector<std::string> command_for_checks(std::vector<std::string> command,
-                                            const std::filesystem::path& folder) {
+/// The last word stands for the variables, since a start with other ones may compile anew.
+std::vector<std::string> command_for_checks(const Launch& launch) {
   constexpr std::size_t kBytesMax = 8192;
+  const std::filesystem::path folder = launch.folder;
+  std::vector<std::string> command = launch.command;
+  std::vector<std::string> variables = launch.environment;
+  std::erase_if(variables, [](const std::string& entry) {
+    return is_session_variable(entry.substr(0, entry.find('=')));
+  });
+  std::ranges::sort(variables);
+  command.push_back(std::to_string(stable_hash(joined(variables))));
   std::error_code ignored;
   if (command.front().contains('/'))
     command.front() = std::filesystem::absolute(folder / command.front(), ignored);
   if (joined(command).size() > kBytesMax) command.clear();
   return command;
+}
+
+/// For exec. The words must outlive it.
+std::vector<char*> pointers_to(std::vector<std::string>& words) {
+  std::vector<char*> all;
+  all.reserve(words.size() + 1);
+  for (std::string& word : words) all.push_back(word.data());
+  all.push_back(nullptr);
+  return all;
 }
 
 void kill_engine(bool spares_trackers) {
@@ -92,11 +115,13 @@ pid_t heir_of_script() {
 }
 
 /// As in fettled's alerts. Empty: the log shows none.
-std::string cause_in_log(const std::vector<io::LoggedLine>& log) {
+std::string cause_in_log(const std::vector<io::LoggedLine>& log, core::WallTime since,
+                         bool is_start) {
   std::vector<std::string> lines;
-  lines.reserve(log.size());
-  for (const io::LoggedLine& line : log) lines.push_back(line.text);
-  const core::Diagnosis found = actions::error_in_log(lines, !SharedState::get().watched);
+  for (const io::LoggedLine& line : log) {
+    if (line.at >= since) lines.push_back(line.text);
+  }
+  const core::Diagnosis found = actions::error_in_log(lines, is_start);
   std::string text =
       found.cause.empty() ? "" : " Cause: " + found.cause + ". To do: " + found.advice;
   if (found.may_be_quoted()) text += " Error: \"" + without_mentions(printable(found.line)) + '"';
@@ -105,10 +130,7 @@ std::string cause_in_log(const std::vector<io::LoggedLine>& log) {
 
 class EngineParent {
  public:
-  EngineParent(const Settings& settings, io::Descriptor line)
-      : command_(settings.in_place ? settings.in_place->command : settings.command),
-        folder_(settings.folder),
-        paths_(settings.paths) {
+  EngineParent(const Settings& settings, io::Descriptor line) : paths_(settings.paths) {
     line_.emplace(loop_, std::move(line), [this] { read_line(); });
   }
 
@@ -121,6 +143,7 @@ class EngineParent {
           is_private(paths_.folder))
         std::ignore = open_socket();
     });
+    trial_check_.start_repeating(kTrialCheckEvery, [this] { follow_trial(); });
     is_to_stay_stopped() ? stay_stopped() : start();
     loop_.run();
     return {};
@@ -195,29 +218,42 @@ class EngineParent {
     output_.say("The engine is not started, because `fettle stop` is in force. To end that: " +
                 how);
     facts_ = {.load = "loaded", .active = "inactive", .told_to_stop = true, .how_to_start = how};
-    facts_.command = command_for_checks(command_, folder_);
+    facts_.command = command_for_checks(shared_.trial.running());
+  }
+
+  /// The session decides about a new command, and this process carries that out.
+  void follow_trial() {
+    const SharedTrial::Phase phase = shared_.trial.phase();
+    if (std::exchange(trial_phase_, phase) != phase) {
+      facts_.command = command_for_checks(shared_.trial.next());
+      report();
+    }
+    if (phase == SharedTrial::Phase::Failed && facts_.active == "active")
+      stop(Then::Start, kFailedTrialStopsWithin);
   }
 
   void start() {
     unlink(paths_.stopped().c_str());
     output_.begin_start();
-    std::vector<char*> argv;
-    argv.reserve(command_.size() + 1);
-    for (std::string& word : command_) argv.push_back(word.data());
-    argv.push_back(nullptr);
-    const std::string failure =
-        "cannot run " + printable(command_.front() + (folder_.empty() ? "" : " in " + folder_)) +
-        ": ";
     shared_.listener = 0;
-    if (starts_ > 0) output_.say("Starting the engine again.");
+    const bool is_trial = shared_.trial.begin();
+    Launch launch = shared_.trial.running();
+    const std::vector<char*> argv = pointers_to(launch.command);
+    std::vector<char*> environment = pointers_to(launch.environment);
+    const std::string failure =
+        "cannot run " +
+        printable(launch.command.front() + (launch.folder.empty() ? "" : " in " + launch.folder)) +
+        ": ";
+    if (starts_ > 0)
+      output_.say(is_trial ? "Starting the new command." : "Starting the engine again.");
     facts_ = {.load = "loaded", .active = "active", .invocation = std::to_string(++starts_)};
     facts_.how_to_start = "fettle start";
-    facts_.command = command_for_checks(command_, folder_);
+    facts_.command = command_for_checks(launch);
     began_ = io::Loop::now();
     started_ = io::Loop::wall_now();
     then_ = Then::Fail;
     const pid_t pid = _Fork();
-    if (pid == 0) become_engine(argv, output_, folder_, failure);
+    if (pid == 0) become_engine(argv, environment, output_, launch.folder, failure);
     if (pid > 0) {
       facts_.pid = static_cast<std::uint32_t>(pid);
       return;
@@ -278,6 +314,12 @@ class EngineParent {
     facts_.told_to_stop = then_ != Then::Fail;
     facts_.active = facts_.told_to_stop ? "inactive" : "failed";
     if (then_ == Then::Exit) return exit_with(0);
+    if (then_ == Then::Fail && shared_.trial.was_started_last()) {
+      shared_.trial.reject("It ended before it served: " + facts_.end + "." +
+                           cause_in_log(output_.log(), started_, true));
+      then_ = Then::Start;
+    }
+    if (then_ == Then::Fail) ++shared_.trial.ends;
     if (then_ == Then::Fail && starts_ == 1) check_first_start();
     if (then_ == Then::Start) start();
     report();
@@ -294,7 +336,7 @@ class EngineParent {
                ? " The command must stay in the foreground, or leave its engine running."
                : "");
       output_.say(what);
-      shared_.set_end(what + cause_in_log(output_.log()));
+      shared_.set_end(what + cause_in_log(output_.log(), started_, !shared_.watched));
       exit_with(std::max(exit_code_, EXIT_FAILURE));
     });
   }
@@ -322,20 +364,20 @@ class EngineParent {
     if (send(to, message.data(), message.size(), MSG_NOSIGNAL) < 0) shutdown(to, SHUT_RDWR);
   }
 
-  std::vector<std::string> command_;
-  std::string folder_;
   Paths paths_;
   SharedState& shared_ = SharedState::get();
   core::UnitFacts facts_;
   std::uint64_t starts_ = 0;
   core::WallTime started_;
   core::Time began_;
-  int exit_code_ = 0;  // of the last main process
+  int exit_code_ = 0;                                          // of the last main process
+  SharedTrial::Phase trial_phase_ = SharedTrial::Phase::None;  // as seen last
   Then then_ = Then::Fail;
   core::Time kill_at_ = core::kNever;  // kNever: no stop is under way
   io::Loop loop_;
   EngineOutput output_{loop_, paths_};
-  io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_};
+  io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_},
+      trial_check_{loop_};
   Leftovers leftovers_{loop_};
   io::Signals children_{loop_, {SIGCHLD}, [this](int /*number*/) { sweep(); }};
   std::optional<io::Watched> line_, listener_;
@@ -346,10 +388,6 @@ class EngineParent {
 
 void run_engine_parent(const Settings& settings, io::Descriptor line) {
   prctl(PR_SET_CHILD_SUBREAPER, 1);
-  if (settings.in_place) {
-    for (const auto& [name, value] : settings.in_place->variables)
-      setenv(name.c_str(), value.c_str(), 1);
-  }
   EngineParent parent(settings, std::move(line));
   const Status ran = parent.run();
   if (!ran) std::fprintf(stderr, "The engine was not started: %s\n", ran.error().what.c_str());

@@ -55,9 +55,7 @@ std::string key_for(const Settings& settings, pid_t pid) {
     key = key_given_by(io::arguments_of(pid), environment_of(pid),
                        "/proc/" + std::to_string(pid) + "/cwd");
   }
-  setup::Words own;
-  for (char** entry = environ; *entry != nullptr; ++entry) own.emplace_back(*entry);
-  return key.empty() ? key_given_by(settings.command, own, settings.folder) : key;
+  return key.empty() ? key_given_by(settings.command, settings.environment, settings.folder) : key;
 }
 
 auto unlikeliness(const FoundServer& found) {

@@ -1,6 +1,8 @@
 #include "cli/up/install.h"
 
+#include <grp.h>
 #include <pwd.h>
+#include <sys/stat.h>
 
 #include <cstdio>
 #include <filesystem>
@@ -11,7 +13,10 @@
 #include "cli/commands/service.h"
 #include "cli/setup/words.h"
 #include "cli/up/folder.h"
-#include "cli/up/stored.h"
+#include "cli/up/login_gpus.h"
+#include "cli/up/port_claims.h"
+#include "cli/up/read_options.h"
+#include "cli/up/repeat.h"
 #include "io/loop/files.h"
 #include "spec/addresses.h"
 #include "spec/up_service.h"
@@ -93,6 +98,45 @@ std::string enable_lingering() {
          user;
 }
 
+std::string warning_of_login_gpus() {
+  constexpr int kGroupsMax = 1024;
+  const passwd* user = getpwuid(geteuid());
+  if (user == nullptr) return "";
+  Account account{user->pw_name, user->pw_uid, std::vector<gid_t>(kGroupsMax)};
+  int count = kGroupsMax;
+  if (getgrouplist(user->pw_name, user->pw_gid, account.groups.data(), &count) < 0) return "";
+  account.groups.resize(static_cast<std::size_t>(count));
+  std::vector<GpuDevice> devices;
+  for (const char* pattern :
+       {"/dev/dri/renderD*", "/dev/kfd", "/dev/accel/accel*", "/dev/nvidiactl"}) {
+    for (const std::string& path : io::glob(pattern)) {
+      struct stat file{};
+      if (access(path.c_str(), R_OK | W_OK) != 0 || stat(path.c_str(), &file) != 0) continue;
+      const group* named = getgrgid(file.st_gid);
+      devices.push_back({path, file.st_mode, file.st_uid, file.st_gid,
+                         named != nullptr ? named->gr_name : std::to_string(file.st_gid)});
+    }
+  }
+  return about_login_gpus(devices, account);
+}
+
+void print_lines(const setup::Words& lines) {
+  for (const std::string& line : lines) {
+    if (!line.empty()) std::puts(printable(line).c_str());
+  }
+  std::fflush(stdout);
+}
+
+/// The engine's address, model and warnings. False: it has not served yet.
+bool print_state(const Paths& paths) {
+  const auto record = read_record(paths);
+  const auto text = io::read_file(paths.spec(), spec::kFileBytesMax);
+  if (!text || !record || !record->served) return false;
+  for (const char* label : {"note", "warning"})
+    print_lines(spec::up_comments({{"", *text}}, label));
+  return true;
+}
+
 /// Most mistakes in a command show within this time, but a model may load for much longer.
 Status report_start(const Settings& settings, const std::string& unit) {
   constexpr int kSeconds = 15;
@@ -104,23 +148,36 @@ Status report_start(const Settings& settings, const std::string& unit) {
                   "--user-unit " +
                       unit);
     }
-    const auto record = read_record(settings.paths);
-    const auto text = io::read_file(settings.paths.spec(), spec::kFileBytesMax);
-    if (!text || !record || !record->served) continue;
-    for (const char* label : {"note", "warning"}) {
-      for (const std::string& line : spec::up_comments({{"", *text}}, label))
-        std::puts(line.c_str());
-    }
-    return {};
+    if (print_state(settings.paths)) return {};
   }
   std::puts("The engine is still starting.");
   return {};
 }
 
-}  // namespace
+/// It keeps no claim. A unit that runs already has those ports, and its engine keeps its own.
+Status try_ports(const Options& options, Settings& settings) {
+  PortClaims claims;
+  const bool runs = holder_of(settings.paths).has_value();
+  const auto record = runs ? read_record(settings.paths) : std::nullopt;
+  if (options.in_place && record && !record->addresses_in_place.empty())
+    return move_engine_to(record->server.address.port, options, settings);
+  if (options.in_place) FETTLE_CHECK(move_engine(claims, options, 0, settings));
+  return runs ? Status{} : claim_fixed_ports(claims, settings);
+}
 
-Status install(const Options& options, const Settings& settings) {
-  const std::string unit = unit_of_name(options.name);
+/// Checks what can be checked without a start. It sets the variables in this process.
+Result<Settings> checked_settings(const Installation& installation) {
+  const Options& options = installation.options;
+  for (const std::string& name : options.drop) unsetenv(name.c_str());
+  for (const auto& [name, value] : installation.environment) setenv(name.c_str(), value.c_str(), 1);
+  FETTLE_TRY(Settings settings, settings_of(options));
+  FETTLE_CHECK(read_named_files(options, "", settings));
+  FETTLE_CHECK(try_ports(options, settings));
+  return settings;
+}
+
+Status enable_unit(const Paths& paths) {
+  const std::string unit = unit_of_name(paths.name);
   const auto main_pid = user_systemctl({"show", "-p", "MainPID", "--value", unit});
   if (!main_pid) {
     return fail(Code::Io,
@@ -128,37 +185,123 @@ Status install(const Options& options, const Settings& settings) {
                 "enable-linger $USER`. In a container, leave --install out. " +
                     main_pid.error().what);
   }
-  if (const auto holder = holder_of(settings.paths);
-      holder && std::to_string(*holder) != *main_pid) {
-    return fail(Code::Conflict, options.name + " runs already (PID " + std::to_string(*holder) +
-                                    "). Stop it first.");
+  if (const auto holder = holder_of(paths); holder && std::to_string(*holder) != *main_pid) {
+    return fail(Code::Conflict,
+                paths.name + " runs already (PID " + std::to_string(*holder) + "). Stop it first.");
   }
-  FETTLE_TRY(const Installation installation, installation_of(options));
-  FETTLE_CHECK(make_private(settings.paths));
-  FETTLE_CHECK(write_unit(unit_file(options.name), options.name));
-  FETTLE_CHECK(write_installation(settings.paths, installation));
-  FETTLE_CHECK(write_script(settings.paths, plain_engine_of(installation)));
+  FETTLE_CHECK(make_private(paths));
+  FETTLE_CHECK(write_unit(unit_file(paths.name), paths.name));
   FETTLE_CHECK(user_systemctl({"daemon-reload"}));
   FETTLE_CHECK(user_systemctl({"enable", unit}));
+  unlink(paths.next_trial().c_str());
+  return {};
+}
+
+Status start_anew(const Installation& installation, const Settings& settings) {
+  const std::string unit = unit_of_name(settings.paths.name);
+  FETTLE_CHECK(store_installation(settings.paths, installation));
   FETTLE_CHECK(user_systemctl({"restart", unit}));
   setup::Words names;
   for (const auto& [name, value] : installation.environment) names.push_back(name);
-  setup::Words lines{
-      "Installed and started " + unit + ". " + enable_lingering(),
-      "Its folder     " + installation.options.folder,
-      "Its variables  " + joined(names, " "),
-      "  with their values in " + settings.paths.installation() + ", which only you can read",
-      "Its state      " + settings.cli() + " status",
-      "Its output     fettle logs -f " + settings.paths.name,
-      "To undo        fettle uninstall --name " + options.name};
-  if (settings.in_place) std::ranges::copy(settings.in_place->warnings, std::back_inserter(lines));
-  if (!settings.alerts()) lines.emplace_back("WARNING: it sends no alert without --receiver URL.");
-  for (const std::string& line : lines) std::puts(printable(line).c_str());
-  std::fflush(stdout);
+  print_lines(
+      {"Installed and started " + unit + ". " + enable_lingering(),
+       "Its folder     " + installation.options.folder, "Its variables  " + joined(names, " "),
+       "  with their values in " + settings.paths.installation() + ", which only you can read",
+       "Its state      " + settings.cli() + " status",
+       "Its output     fettle logs -f " + settings.paths.name,
+       "To undo        fettle uninstall --name " + settings.paths.name, warning_of_login_gpus()});
+  if (settings.in_place) print_lines(settings.in_place->warnings);
+  if (!settings.alerts()) print_lines({"WARNING: it sends no alert without --receiver URL."});
   return report_start(settings, unit);
 }
 
-Result<Options> load_installed(const std::string& name) {
+Status report_outcome(const TrialReport& report, const Paths& paths) {
+  if (report.has_error) return fail(Code::Io, report.text);
+  print_lines({report.text});
+  print_state(paths);
+  return {};
+}
+
+Status hand_command_over(const Installation& installation, const Settings& settings) {
+  const Paths& paths = settings.paths;
+  const auto holder = holder_of(paths);
+  print_lines({settings.has_gateway ? "The port stays open. Each request waits for the start, for "
+                                      "at most 15 minutes or `traffic.wait`."
+                                    : "Without a gateway, requests fail during the start."});
+  FETTLE_TRY(const std::string id, request_trial(paths.trial(), installation, settings));
+  const auto is_up = [&] {
+    return holder_of(paths) == holder && access(paths.trial().c_str(), F_OK) == 0;
+  };
+  return report_outcome(await_trial(settings, id, is_up), paths);
+}
+
+/// After a failure systemd would start the installed command too, but only 30 s later.
+Status restart_on_trial(const Installation& installation, const Settings& settings) {
+  const std::string unit = unit_of_name(settings.paths.name);
+  const auto main_pid = [&] {
+    return user_systemctl({"show", "-p", "MainPID", "--value", unit}).value_or("0");
+  };
+  FETTLE_TRY(const std::string id,
+             request_trial(settings.paths.next_trial(), installation, settings));
+  FETTLE_CHECK(user_systemctl({"restart", unit}));
+  const std::string pid = main_pid();
+  TrialReport report = await_trial(
+      settings, id, [&] { return pid != "0" && access(("/proc/" + pid).c_str(), F_OK) == 0; });
+  if (report.has_served) return report_outcome(report, settings.paths);
+  FETTLE_CHECK(user_systemctl({"restart", unit}));
+  print_lines({"Starting the last good command again."});
+  const Status started = report_start(settings, unit);
+  return fail(Code::Io, "The change is not installed. " + report.text +
+                            (started ? ""
+                                     : "\nThe last good command does not serve either. " +
+                                           started.error().what));
+}
+
+Status repeat_install(const Changes& changes, const Settings& settings) {
+  const Procedure procedure = choose_procedure(changes, find_present(settings));
+  using enum Procedure::Kind;
+  if (procedure.kind != Nothing) FETTLE_CHECK(check_start_files(settings));
+  FETTLE_CHECK(enable_unit(settings.paths));
+  if (!procedure.why.empty()) {
+    print_lines({"Fettle must restart, and the engine with it, because " + procedure.why + ".",
+                 "Running requests get 30 s to finish, and the port is closed during the start."});
+  }
+  if (procedure.kind == Restart) return start_anew(changes.next, settings);
+  const std::string lingering = enable_lingering();
+  print_lines({lingering.starts_with("WARNING") ? lingering : "", warning_of_login_gpus()});
+  if (procedure.kind == HandOver) return hand_command_over(changes.next, settings);
+  if (procedure.kind == RestartOnTrial) return restart_on_trial(changes.next, settings);
+  print_lines({"Nothing has changed, so the engine keeps running. To restart it: " +
+               settings.cli() + " restart " + settings.service()});
+  return write_script(settings.paths, plain_engine_of(changes.next));
+}
+
+}  // namespace
+
+Status install(const Options& given) {
+  FETTLE_TRY(const Paths paths, paths_of_name(given.name));
+  FETTLE_TRY(const io::Descriptor lock, lock_installation(paths));
+  FETTLE_TRY(const Installation installation, installation_of(given));
+  const auto installed = read_installation(paths);
+  if (installed && !given.after_dashes.empty()) {
+    FETTLE_TRY(const Changes changes, changes_between(*installed, installation));
+    print_lines(changes.lines);
+    FETTLE_TRY(const Settings settings, checked_settings(changes.next));
+    return repeat_install(changes, settings);
+  }
+  FETTLE_TRY(const Settings settings, checked_settings(installation));
+  if (!given.drop.empty())
+    return fail(Code::Invalid, "--drop: nothing is installed as " + given.name + ".");
+  FETTLE_CHECK(enable_unit(paths));
+  return start_anew(installation, settings);
+}
+
+Status store_installation(const Paths& paths, const Installation& installation) {
+  FETTLE_CHECK(write_installation(paths, installation));
+  return write_script(paths, plain_engine_of(installation));
+}
+
+Result<Options> load_installed(const std::string& name, std::optional<TrialRequest>& trial) {
   FETTLE_TRY(const Paths paths, paths_of_name(name));
   auto installed = read_installation(paths);
   if (!installed && installed.error().code == Code::NotFound) {
@@ -167,6 +310,12 @@ Result<Options> load_installed(const std::string& name) {
   }
   if (!installed) return std::unexpected(installed.error());
   FETTLE_CHECK(make_private(paths));
+  // A trial gets one start, however that ends.
+  if (const auto next = read_trial_request(paths.next_trial());
+      next && unlink(paths.next_trial().c_str()) == 0) {
+    trial = *next;
+    installed = next->installation;
+  }
   // It may be mounted later, so each start of the engine enters it again.
   std::ignore = chdir(installed->options.folder.c_str());
   for (const auto& [key, value] : installed->environment) setenv(key.c_str(), value.c_str(), 1);

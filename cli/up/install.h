@@ -3,16 +3,22 @@
 #pragma once
 
 #include "cli/up/config.h"
+#include "cli/up/stored.h"
 #include "cli/up/up.h"
 #include "cli/up/user_unit.h"
 
 namespace fettle::cli::up {
 
-/// Writes, enables and starts the unit, and prints how to undo that. It blocks.
-Status install(const Options& options, const Settings& settings);
+/// Writes, enables and starts the unit, and prints how to undo that. If the name is installed
+/// already, it prints what differs, and tries that (changes.h). It blocks.
+Status install(const Options& given);
+
+/// Makes it what the unit starts from now on.
+Status store_installation(const Paths& paths, const Installation& installation);
 
 /// The options that were installed under this name. It sets their variables in this process.
-Result<Options> load_installed(const std::string& name);
+/// If --install has left a `trial` for this start, they are those of that.
+Result<Options> load_installed(const std::string& name, std::optional<TrialRequest>& trial);
 
 /// What --install has left of one name. Its unit or its command may be missing.
 struct InstalledEngine {

@@ -31,6 +31,12 @@ struct Paths {
   [[nodiscard]] std::string output() const { return kept() + "/output.log"; }
   [[nodiscard]] std::string previous_output() const { return kept() + "/previous-output.log"; }
   [[nodiscard]] std::string installation() const { return folder + "/installed.json"; }
+  [[nodiscard]] std::string installation_lock() const { return folder + "/install.lock"; }
+  /// A TrialRequest for the `fettle up` that runs. It is removed once its outcome is known.
+  [[nodiscard]] std::string trial() const { return run() + "/trial.json"; }
+  /// The same for the unit's next start, which removes it.
+  [[nodiscard]] std::string next_trial() const { return folder + "/next-trial.json"; }
+  [[nodiscard]] std::string trial_report() const { return folder + "/trial-report.json"; }
   /// Starts the installed command without Fettle.
   [[nodiscard]] std::string plain_script() const { return folder + "/engine.sh"; }
   [[nodiscard]] std::string secrets() const { return run() + "/secrets"; }

@@ -72,8 +72,12 @@ Status move_engine(PortClaims& claims, const Options& options, std::uint16_t ear
     if (++at.port == kFirstPort + kPortsTried)
       return fail(Code::Conflict, "--in-place finds no free port below " + to_string(at) + ".");
   }
+  return move_engine_to(at.port, options, settings);
+}
+
+Status move_engine_to(std::uint16_t port, const Options& options, Settings& settings) {
   setup::InPlaceWish wish{
-      .command = settings.command, .free_port = at.port, .engines = settings.engines()};
+      .command = settings.command, .free_port = port, .engines = settings.engines()};
   if (options.listen_is_given) wish.listen = settings.listen;
   FETTLE_TRY(const setup::InPlace plan, setup::plan_in_place(wish, setup::this_host()));
   settings.listen = plan.listen.front();

@@ -265,8 +265,8 @@ std::string about_exposed(const Server& engine, const Settings& settings) {
 }
 
 std::string about_replaced_program(const Settings& settings) {
-  return "Fettle was upgraded or removed, and the old version still runs. When the engine may "
-         "restart, " +
+  return "Fettle was upgraded or removed, and the old version still runs. The new one must restart "
+         "the engine, and the port is closed meanwhile. When that suits you, " +
          (settings.is_unit
               ? "run `systemctl --user restart " + unit_of_name(settings.paths.name) + "`"
               : "start `fettle up` again.");

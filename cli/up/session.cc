@@ -19,6 +19,7 @@
 #include "cli/up/port_claims.h"
 #include "cli/up/shared_state.h"
 #include "cli/up/supervisor.h"
+#include "cli/up/trial.h"
 #include "io/loop/service.h"
 #include "io/loop/worker.h"
 
@@ -28,6 +29,7 @@ namespace {
 using Responses = std::map<core::Address, setup::Reached>;
 
 constexpr core::Duration kAskAgainAfter = std::chrono::seconds(1);
+constexpr core::Duration kUsualStartPeriod = std::chrono::minutes(15);
 constexpr core::Duration kCheckFilesEvery = std::chrono::seconds(1);
 
 std::string time_of_day() {
@@ -167,10 +169,14 @@ class Session {
   void follow_engine() {
     if (shared_.watched)
       note("The session of `fettle up` has crashed. Starting fettled and the gateway again.");
+    use_running_command();
+    if (shared_.watched) use_file_in_force();
     const auto record = read_record(settings_.paths);
     has_verdict_ = record && record->served;
     if (record && (shared_.served || shared_.watched)) resume(*record);
     const auto alert = [this](const OwnAlert& one) {
+      if (one.about == OwnAlert::About::Outage && shared_.trial.is_first_start)
+        return stop(fail(Code::Io, one.text.substr(0, one.text.find(" Fettle waits"))));
       if (!one.news.empty()) note(one.text);
       alerts_.add(one);
       if (one.about == OwnAlert::About::Gpu) warn("gpu", one.news.empty() ? "" : one.text, false);
@@ -178,7 +184,47 @@ class Session {
     follower_.emplace(
         loop_, settings_, record_, place_.guard,
         EngineFollower::Events{std::bind_front(&Session::take_engine, this), alert,
-                               [this](const std::string& line) { print("fettle: " + line); }});
+                               [this](const std::string& line) { print("fettle: " + line); },
+                               [this] { use_running_command(); }});
+  }
+
+  /// A repeated --install may have changed it. The record on the disk is of the last good command.
+  void use_running_command() {
+    Launch launch = shared_.trial.running();
+    settings_.command = std::move(launch.given);
+    settings_.folder = std::move(launch.folder);
+    settings_.environment = std::move(launch.environment);
+    if (shared_.trial.phase() == SharedTrial::Phase::TakenBack)
+      record_ = read_record(settings_.paths).value_or(record_);
+  }
+
+  /// The settings are from the start of `fettle up`, and lack later edits of --file.
+  void use_file_in_force() {
+    if (!settings_.file) return;
+    const std::string name = settings_.file->name;
+    if (read_own_file(settings_.paths.own_spec(), settings_)) settings_.file->name = name;
+  }
+
+  void check_trial() {
+    if (!settings_.is_unit || is_trying_ || access(settings_.paths.trial().c_str(), F_OK) != 0)
+      return;
+    const bool is_first = shared_.trial.is_first_start;
+    const core::Duration start_period = core::start_period_of(spec_.services.front());
+    const TrialPlace place{settings_.paths, settings_.engine_node, settings_.has_gateway,
+                           start_period > core::Duration{0} ? start_period : kUsualStartPeriod};
+    const auto report = std::make_shared<TrialReport>();
+    is_trying_ = trying_.start(
+        [place, report, is_first] {
+          *report = is_first ? try_first_start(place) : try_new_command(place);
+        },
+        [this, report, is_first] {
+          if (is_first && !report->has_served) return stop(fail(Code::Io, report->text));
+          is_trying_ = false;
+          shared_.trial.close();
+          apply();
+          for (const std::string& line : setup::split(report->text, "\n")) note(line);
+          end_trial(settings_.paths, *report);
+        });
   }
 
   void resume(const EngineRecord& record) {
@@ -186,7 +232,7 @@ class Session {
     up_ = {record.server};
     if (settings_.api_key.empty()) settings_.api_key = record.api_key;
     if (std::exchange(settings_.chooses_port, false)) settings_.listen = record.listen;
-    if (settings_.file && !record.file.empty()) {
+    if (settings_.file && !record.file.empty() && !shared_.watched) {
       Settings before = settings_;
       before.file->text = record.file;
       const auto [old_spec, new_spec] = std::pair(spec_for(before), spec_for(settings_));
@@ -199,7 +245,8 @@ class Session {
     if (is_stopping_) return;
     const Server& server = engine.server;
     if (!member_.has_started()) {
-      if (const Status claimed = claim_beside_engine(claims_, settings_); !claimed)
+      if (const Status claimed = claim_beside_engine(claims_, settings_);
+          !claimed && !shared_.watched)
         return stop(claimed);
     }
     settings_.api_key = engine.api_key;
@@ -241,7 +288,11 @@ class Session {
       settings_.listen = record_.server.address;
     FETTLE_TRY(spec_, spec_for(settings_));
     FETTLE_CHECK(write_member_files(settings_, spec_));
-    if (settings_.command.empty()) return {};
+    // After a kill, the last good command starts, and needs its own record.
+    if (settings_.command.empty() || shared_.trial.is_open()) return {};
+    record_.takes_commands = settings_.is_unit && !record_.server.is_foreign;
+    record_.addresses_in_place =
+        settings_.in_place ? settings_.in_place->addresses() : setup::Words{};
     record_.command = settings_.digest();
     record_.served = shared_.served;
     record_.api_key = settings_.api_key;
@@ -256,10 +307,11 @@ class Session {
   void apply() {
     if (is_stopping_) return;
     const Status written = write_files();
-    if (!written && !member_.has_started()) return stop(written);
+    if (!written && !member_.has_started() && !shared_.watched) return stop(written);
     const std::string error = written ? "" : written.error().what;
     if (std::exchange(write_error_, error) != error && !written) note(error);
-    if (!written) return;
+    // After a crash, the files of the earlier session will do until then.
+    if (!written && (member_.has_started() || spec_.services.empty())) return;
     std::vector<std::string> names;
     for (const core::ServiceSpec& service : spec_.services) {
       if (service.traffic.kind == "gateway") names.push_back(service.name);
@@ -271,6 +323,7 @@ class Session {
   void check_files() {
     if (place_.folder != nullptr) place_.folder->renew();
     if (!member_.serves() || !is_private(settings_.paths.folder)) return;
+    check_trial();
     std::error_code failed;
     const bool has_data = std::filesystem::exists(settings_.paths.data() + "/group.db", failed);
     if ((std::exchange(had_data_, has_data) && !has_data) ||
@@ -340,12 +393,13 @@ class Session {
   bool has_verdict_ = false;  // fettled's data has had a healthy one, which no event may repeat
   bool had_data_ = false;
   bool asked_once_ = false;
+  bool is_trying_ = false;
   bool is_stopping_ = false;
   Status result_;
   PortClaims claims_;
   io::Loop loop_;
   io::Worker printer_{"fettle-print"};
-  io::BlockingCall asking_{loop_, "ask"}, reading_{loop_, "file"};
+  io::BlockingCall asking_{loop_, "ask"}, reading_{loop_, "file"}, trying_{loop_, "trial"};
   io::Timer ask_again_{loop_}, check_files_{loop_};
   OwnAlertQueue alerts_{loop_, settings_, [this](const std::string& line) { note(line); }};
   std::optional<EngineFollower> follower_;

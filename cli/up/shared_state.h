@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "cli/up/shared_trial.h"
 
 namespace fettle::cli::up {
 
@@ -38,6 +39,7 @@ class SharedState {
   std::atomic<bool> watched = false;  // fettled has been started
   std::atomic<bool> served = false;   // the command has been healthy, with a name also earlier
   std::atomic<pid_t> listener = 0;    // at the engine's port in this start; 0: not known yet
+  SharedTrial trial;
 
  private:
   static constexpr std::size_t kEndBytesMax = 700;

@@ -32,6 +32,8 @@ void stored_fields(EngineRecord& record, const auto& field) {
   field("ui_port", record.ui_port);
   field("file", record.file);
   field("file_secrets", record.file_secrets);
+  field("takes_commands", record.takes_commands);
+  field("addresses_in_place", record.addresses_in_place);
 }
 
 void stored_fields(Installation& installation, const auto& field) {
@@ -55,6 +57,22 @@ void stored_fields(Installation& installation, const auto& field) {
   field("gateway_memory", options.gateway_memory);
   field("access_log", options.access_log);
   field("verbose", options.verbose);
+}
+
+void stored_fields(TrialRequest& request, const auto& field) {
+  field("id", request.id);
+  stored_fields(request.installation, field);
+  field("moved_command", request.command);
+  field("moved_variables", request.moved_variables);
+}
+
+void stored_fields(TrialReport& report, const auto& field) {
+  field("id", report.id);
+  field("text", report.text);
+  field("run", report.run);
+  field("is_over", report.is_over);
+  field("has_served", report.has_served);
+  field("has_error", report.has_error);
 }
 
 template <typename Stored>
@@ -111,6 +129,23 @@ Result<Installation> read_installation(const Paths& paths) {
 Status write_installation(const Paths& paths, const Installation& installation) {
   return write_stored(paths.installation(), installation,
                       nlohmann::ordered_json::error_handler_t::strict);
+}
+
+Result<TrialRequest> read_trial_request(const std::string& path) {
+  return read_stored<TrialRequest>(path);
+}
+
+Status write_trial_request(const std::string& path, const TrialRequest& request) {
+  return write_stored(path, request, nlohmann::ordered_json::error_handler_t::strict);
+}
+
+Result<TrialReport> read_trial_report(const Paths& paths) {
+  return read_stored<TrialReport>(paths.trial_report());
+}
+
+Status write_trial_report(const Paths& paths, const TrialReport& report) {
+  return write_stored(paths.trial_report(), report,
+                      nlohmann::ordered_json::error_handler_t::replace);
 }
 
 }  // namespace fettle::cli::up

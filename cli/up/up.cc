@@ -5,6 +5,7 @@
 
 #include "cli/commands/service.h"
 #include "cli/setup/named_servers.h"
+#include "cli/up/engine_command.h"
 #include "cli/up/folder.h"
 #include "cli/up/install.h"
 #include "cli/up/own_alerts.h"
@@ -14,6 +15,7 @@
 #include "cli/up/shared_state.h"
 #include "cli/up/stored.h"
 #include "cli/up/supervisor.h"
+#include "cli/up/trial.h"
 #include "io/host/engine_link.h"
 
 namespace fettle::cli::up {
@@ -43,7 +45,8 @@ Status check_engine_port(const Settings& settings) {
 
 /// A name keeps its address, since its clients know that.
 void recall(const EngineRecord& record, Settings& settings) {
-  const bool has_served = record.served && record.command == settings.digest();
+  const bool has_served = record.served && record.command == settings.digest() &&
+                          !SharedState::get().trial.is_first_start;
   SharedState::get().served = has_served;
   if (settings.chooses_port && record.listen != record.server.address)
     settings.listen.port = record.listen.port;
@@ -53,11 +56,13 @@ void recall(const EngineRecord& record, Settings& settings) {
     unlink(settings.paths.gateway_state().c_str());
 }
 
-/// Before --install, which must not keep the claims. A unit that runs already has those ports.
-Status try_ports(const Options& options, Settings& settings) {
-  PortClaims claims;
-  if (options.in_place) FETTLE_CHECK(move_engine(claims, options, 0, settings));
-  return holder_of(settings.paths) ? Status{} : claim_fixed_ports(claims, settings);
+Launch first_launch(const Settings& settings) {
+  Launch launch{settings.command, settings.command, settings.folder};
+  for (char** entry = environ; *entry != nullptr; ++entry) launch.environment.emplace_back(*entry);
+  if (!settings.in_place) return launch;
+  launch.command = settings.in_place->command;
+  launch.environment = with_variables(launch.environment, settings.in_place->variables);
+  return launch;
 }
 
 int end_with(const Error& error) {
@@ -106,6 +111,7 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   programs.environment.insert(
       programs.environment.begin(),
       io::EngineLink::kSocketVariable + ("=" + settings.paths.engine_socket()));
+  FETTLE_CHECK(SharedState::get().trial.set_first(first_launch(settings)));
   return supervise(settings, folder, [&](pid_t guard) {
     const Status ran = run_session(
         settings, programs, {.guard = guard, .follows_kill = record && folder.was_abandoned()});
@@ -120,25 +126,32 @@ Result<int> serve(const Common& common, Options options) {
   }
   if (options.install && options.name.empty())
     return fail(Code::Invalid, "--install needs --name.");
+  if (options.install) {
+    FETTLE_CHECK(install(options));
+    return 0;
+  }
+  std::optional<TrialRequest> trial;
   if (!options.name.empty() && options == Options{.name = options.name}) {
-    FETTLE_TRY(options, load_installed(options.name));
+    FETTLE_TRY(options, load_installed(options.name, trial));
   }
   FETTLE_TRY(Settings settings, settings_of(options));
   // A name that has run before may be started by cron or a container.
-  const bool is_unattended = settings.is_unit || (!options.install && !options.name.empty() &&
-                                                  read_record(settings.paths));
+  const bool is_unattended =
+      settings.is_unit || (!options.name.empty() && read_record(settings.paths));
   if (!is_unattended) FETTLE_CHECK(read_named_files(options, "", settings));
-  if (options.install) {
-    FETTLE_CHECK(try_ports(options, settings));
-    FETTLE_CHECK(install(options, settings));
-    return 0;
-  }
   SharedState::get();
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));
+  if (trial) FETTLE_CHECK(begin_first_start(settings.paths, *trial));
   const Result<int> served = serve_in(*folder, options, is_unattended, settings);
   const int code = served ? *served : end_with(served.error());
   folder->record_end(SharedState::get().end());
-  alert_of_end(settings);
+  if (trial && SharedState::get().trial.is_first_start) {
+    end_trial(
+        settings.paths,
+        {.id = trial->id, .text = SharedState::get().end(), .is_over = true, .has_error = true});
+  } else {
+    alert_of_end(settings);
+  }
   return code;
 }
 

@@ -31,6 +31,7 @@ struct Options {
   bool verbose = false;
   std::string name;
   bool install = false;
+  std::vector<std::string> drop;  // installed options and variables that are not to be kept
   bool in_place = false;
   bool no_gateway = false;
   std::string folder;  // of an installed command

@@ -30,8 +30,15 @@ void add_lasting_options(CLI::App& verb, Chosen& chosen, up::Options& options) {
   verb.add_option("--name", chosen.up_name,
                   "keep the command's history under this name; alone: run what was installed")
       ->type_name("NAME");
-  verb.add_flag("--install", options.install,
-                "with --name: write and start a unit of your user's systemd");
+  verb.add_flag(
+      "--install", options.install,
+      "with --name: write and start a unit of your user's systemd; repeat it to try a change");
+  verb.add_option("--drop", options.drop,
+                  "a repeated --install keeps what you leave out, except this option or variable; "
+                  "may be repeated")
+      ->type_name("NAME")
+      ->allow_extra_args(false)
+      ->needs("--install");
   verb.add_flag(
       "--in-place", options.in_place,
       "the gateway takes the engine's address; for a script, write {port} and give --listen");

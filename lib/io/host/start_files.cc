@@ -55,24 +55,6 @@ bool is_missing_for(pid_t pid, const std::filesystem::path& path) {
   return false;
 }
 
-/// Any other relative word may be a model's name at a hub, or a module of Python.
-std::vector<std::filesystem::path> models_in(const Arguments& command, pid_t pid) {
-  std::error_code error;
-  const auto folder = std::filesystem::read_symlink(file_of_process(pid, "cwd"), error);
-  std::vector<std::filesystem::path> models;
-  const auto add = [&](const std::string& flag, const std::string& value) {
-    const bool is_path = value.starts_with('/') || (value.ends_with(".gguf") && !error);
-    if (is_path && std::ranges::count(kStartModelFlags, flag) > 0) models.push_back(folder / value);
-  };
-  for (std::size_t i = 1; i < command.size(); ++i) {
-    add(command[i - 1], command[i]);
-    const std::size_t equals = command[i].find('=');
-    if (equals != std::string::npos)
-      add(command[i].substr(0, equals), command[i].substr(equals + 1));
-  }
-  return models;
-}
-
 struct StartFile {
   const char* kind;
   std::filesystem::path path;
@@ -113,6 +95,24 @@ std::vector<StartFile> start_files_of(const RunningService& service) {
 }
 
 }  // namespace
+
+/// Any other relative word may be a model's name at a hub, or a module of Python.
+std::vector<std::filesystem::path> models_in(const Arguments& command, pid_t pid) {
+  std::error_code error;
+  const auto folder = std::filesystem::read_symlink(file_of_process(pid, "cwd"), error);
+  std::vector<std::filesystem::path> models;
+  const auto add = [&](const std::string& flag, const std::string& value) {
+    const bool is_path = value.starts_with('/') || (value.ends_with(".gguf") && !error);
+    if (is_path && std::ranges::count(kStartModelFlags, flag) > 0) models.push_back(folder / value);
+  };
+  for (std::size_t i = 1; i < command.size(); ++i) {
+    add(command[i - 1], command[i]);
+    const std::size_t equals = command[i].find('=');
+    if (equals != std::string::npos)
+      add(command[i].substr(0, equals), command[i].substr(equals + 1));
+  }
+  return models;
+}
 
 bool is_launcher(const std::vector<std::string>& command) {
   return std::ranges::count(kLaunchers, program_name(command)) > 0;

@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,6 +19,9 @@ struct RunningService {
   pid_t main = 0;
   std::vector<pid_t> pids;
 };
+
+/// The files and folders that the command names as models, if it runs in the folder of `pid`.
+std::vector<std::filesystem::path> models_in(const std::vector<std::string>& command, pid_t pid);
 
 /// The command is a shell or an init, which runs the engine as its child.
 bool is_launcher(const std::vector<std::string>& command);

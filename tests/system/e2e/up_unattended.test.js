@@ -332,6 +332,28 @@ story('a removed folder cuts no stream, and repairs go on', async (user) => {
   await user.isWhole(chat);
 });
 
+story('a crash of the session stops no engine and undoes no edit, even if no file can be written', async (user) => {
+  write(user, `exec ${engine(await freePort())}`);
+  write(user, 'version: 2\nmode: observe\n', 'own.yaml');
+  const up = await user.up(['--file', 'own.yaml', ...SCRIPT], {FETTLE_API_KEY: 'sk-any'});
+  await up.says(/is healthy/);
+  const first = user.processes(ENGINE);
+  write(user, 'version: 2\n', 'own.yaml');
+  await up.says(/Reloading/);
+  write(user, 'version: 2\nmode: enforc\n', 'own.yaml');
+  await shows(user, ['status'], /last good file/);
+  const secrets = path.join(user.folder, 'run/secrets');
+  fs.chmodSync(secrets, 0o500);
+  process.kill(Math.min(...user.processes(/^fettle session/)), 'SIGKILL');
+  await up.says(/has crashed[^]*Permission denied/);
+  await eventually(() => user.isWhole(user.chat('hello')));
+  fs.chmodSync(secrets, 0o700);
+  write(user, 'version: 2\nmode: observ\n', 'own.yaml');
+  await shows(user, ['status'], /last good file.*observ\b/);
+  assert.doesNotMatch(fs.readFileSync(path.join(user.folder, 'run/file.yaml'), 'utf8'), /mode/);
+  assert.deepStrictEqual(user.processes(ENGINE), first);
+});
+
 story('a removed package is named, and its programs are still started again', async (user) => {
   write(user, `exec ${engine(await freePort())}`);
   const up = await user.up(SCRIPT);
