@@ -147,7 +147,7 @@ _fettle() {
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
     ['fettle uninstall']='--name --yes --dry-run --package'
-    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose --name --install --in-place --no-gateway'
+    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose --name --install --drop --in-place --no-gateway'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
@@ -278,6 +278,7 @@ _fettle() {
     ['fettle up --gateway-memory']='@none'
     ['fettle up --access-log']='@files'
     ['fettle up --name']='@none'
+    ['fettle up --drop']='@none'
     ['fettle validate -f']='@files'
     ['fettle validate --file']='@files'
   )

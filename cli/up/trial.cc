@@ -179,11 +179,12 @@ class Trial {
   /// The held requests may have opened one, which would be alerted at the end of the silence.
   void await_end_of_outage() {
     const auto is_outage = [](const ordered_json& one) {
-      return one.value("verdict", "") == "down";
+      return one.value("verdict", "") == "down" &&
+             one.value("resolved_at", ordered_json()).is_null();
     };
     const core::Time until = io::Loop::now() + kOutageEndsWithin;
     for (; io::Loop::now() < until; std::this_thread::sleep_for(kPollGap)) {
-      const auto open = client_.get("/v1/incidents?state=open");
+      const auto open = client_.get("/v1/incidents");
       if (open && std::ranges::none_of(open->at("incidents"), is_outage)) return;
       keep_silence();
     }
