@@ -228,10 +228,12 @@ class Comparison {
   std::string first_kept_;
 };
 
+bool needs_start(const Present& present) { return present.is_down && !present.is_stopped; }
+
 std::string why_restart(const Changes& changes, const Present& present) {
   if (!changes.fixed_options.empty())
     return "it reads " + joined(changes.fixed_options) + " only at its start";
-  const bool must_start = changes.of_engine || present.is_down;
+  const bool must_start = changes.of_engine || needs_start(present);
   if (!must_start) return present.is_other_program ? "another version of it still runs" : "";
   if (!present.takes_commands) {
     return present.is_other_program ? "the version that runs cannot take a new command"
@@ -255,7 +257,7 @@ Procedure choose_procedure(const Changes& changes, const Present& present) {
   if (!present.is_watched || !present.has_served) return {restart};
   std::string why = repeats::why_restart(changes, present);
   if (!why.empty()) return {restart, std::move(why)};
-  return {differs || present.is_down ? HandOver : Nothing};
+  return {differs || repeats::needs_start(present) ? HandOver : Nothing};
 }
 
 }  // namespace fettle::cli::up

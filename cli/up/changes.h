@@ -23,6 +23,7 @@ struct Present {
   bool has_served = false;                   // there is a last good command
   bool is_watched = false;                   // the unit runs, and has started fettled
   bool is_down = false;                      // by fettled's verdict
+  bool is_stopped = false;                   // by `fettle stop`, which only a change ends
   bool takes_commands = false;               // EngineRecord::takes_commands
   bool is_other_program = false;             // than this one, as after an upgrade
   std::string old_addresses, new_addresses;  // of the gateway, where the command decides them

@@ -178,6 +178,7 @@ class EngineParent {
       const ssize_t count = recv(client->socket->fd(), &order, sizeof order, 0);
       if (count < 0 && errno == EAGAIN) return;
       if (count <= 0) return static_cast<void>(clients_.erase(client));
+      follow_trial();  // fettled checks the command's files before it orders a start
       ++client->orders;
       if (order == Ask::Nothing || then_ == Then::Exit) return report_to(*client);
       carry_out(order);

@@ -252,16 +252,34 @@ Status restart_on_trial(const Installation& installation, const Settings& settin
   print_lines({"Starting the last good command again."});
   const Status started = report_start(settings, unit);
   return fail(Code::Io, "The change is not installed. " + report.text +
+                            "\nIts output: fettle logs --previous " + settings.paths.name +
                             (started ? ""
                                      : "\nThe last good command does not serve either. " +
                                            started.error().what));
 }
 
+Status keep_stopped(const Procedure& procedure, const Installation& installation,
+                    const Paths& paths) {
+  FETTLE_CHECK(store_installation(paths, installation));
+  if (procedure.kind == Procedure::Kind::Restart) {
+    FETTLE_CHECK(user_systemctl({"restart", unit_of_name(paths.name)}));
+    print_lines({"Fettle has been started anew."});
+  }
+  print_lines({"Nothing has changed, so the engine stays stopped. To start it: fettle start " +
+               paths.name});
+  return {};
+}
+
 Status repeat_install(const Changes& changes, const Settings& settings) {
-  const Procedure procedure = choose_procedure(changes, find_present(settings));
+  const Present present = find_present(settings);
+  const Procedure procedure = choose_procedure(changes, present);
   using enum Procedure::Kind;
-  if (procedure.kind != Nothing) FETTLE_CHECK(check_start_files(settings));
+  const bool stays_stopped = present.is_stopped && present.has_served &&
+                             (procedure.kind == Nothing || procedure.kind == Restart);
+  if (procedure.kind != Nothing && !stays_stopped) FETTLE_CHECK(check_start_files(settings));
   FETTLE_CHECK(enable_unit(settings.paths));
+  if (stays_stopped) return keep_stopped(procedure, changes.next, settings.paths);
+  if (present.is_stopped) print_lines({"This ends `fettle stop`, whichever command then serves."});
   if (!procedure.why.empty()) {
     print_lines({"Fettle must restart, and the engine with it, because " + procedure.why + ".",
                  "Running requests get 30 s to finish, and the port is closed during the start."});
@@ -271,8 +289,8 @@ Status repeat_install(const Changes& changes, const Settings& settings) {
   print_lines({lingering.starts_with("WARNING") ? lingering : "", warning_of_login_gpus()});
   if (procedure.kind == HandOver) return hand_command_over(changes.next, settings);
   if (procedure.kind == RestartOnTrial) return restart_on_trial(changes.next, settings);
-  print_lines({"Nothing has changed, so the engine keeps running. To restart it: " +
-               settings.cli() + " restart " + settings.service()});
+  print_lines({"Nothing has changed, so the engine keeps running. To restart it: fettle restart " +
+               settings.paths.name});
   return write_script(settings.paths, plain_engine_of(changes.next));
 }
 

@@ -91,7 +91,8 @@ Present find_present(const Settings& settings) {
   const Paths& paths = settings.paths;
   const auto record = read_record(paths);
   const auto holder = holder_of(paths);
-  Present present{.has_served = record && record->served};
+  Present present{.has_served = record && record->served,
+                  .is_stopped = exists_now(paths.stopped())};
   if (!record || !holder || !exists_now(paths.spec())) return present;
   present.is_watched = true;
   present.takes_commands = record->takes_commands;

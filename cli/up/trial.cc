@@ -60,6 +60,7 @@ class Trial {
     if (is_back) await_end_of_outage();
     end_silence();
     return failed("The new command is not installed. " + shared_.failure() +
+                  "\nIts output: fettle logs --previous " + place_.paths.name +
                   (is_back
                        ? "\nThe last good command serves again."
                        : "\nThe last good command does not serve either. Fettle keeps trying it."));
@@ -72,6 +73,7 @@ class Trial {
       const auto node = get_node();
       if (!node) continue;
       keep_silence();
+      if (is_stopped(*node)) std::ignore = end_stop();
       const Judgement judgement = judge_.judge_start(*node, io::Loop::now());
       if (judgement.is == Judgement::Is::Served) return install_it();
       if (judgement.is == Judgement::Is::Failed) return failed(judgement.text);
@@ -96,6 +98,13 @@ class Trial {
   Result<ordered_json> get_node() { return client_.get("/v1/nodes/" + place_.node); }
   [[nodiscard]] std::string run_path() const { return "/v1/runs/" + std::to_string(shared_.run); }
 
+  static bool is_stopped(const ordered_json& node) {
+    return node.value("stop", ordered_json()).is_object();
+  }
+  Result<ordered_json> end_stop() {
+    return client_.post("/v1/start", {{"name", place_.node}, {"reason", kReason}});
+  }
+
   /// A repair may wait a whole `start_period` for the old command, and the restart behind it.
   void cancel_repairs() {
     const auto node = get_node();
@@ -115,7 +124,10 @@ class Trial {
     const core::Time until = io::Loop::now() + kOrderTakenWithin;
     for (;; std::this_thread::sleep_for(kPollGap * 8)) {
       cancel_repairs();
-      const auto response = client_.post("/v1/restart", order);
+      const auto node = get_node();
+      const auto response =
+          node && is_stopped(*node) ? end_stop() : client_.post("/v1/restart", order);
+      if (response && !response->contains("run")) continue;  // the stop has just ended
       if (response) {
         shared_.run = response->at("run").get<std::uint64_t>();
         return;

@@ -121,6 +121,13 @@ TEST(Procedure, AnEngineThatIsDownIsStartedEvenWithoutAChange) {
   EXPECT_EQ(choose_procedure(kSame, present).kind, Kind::HandOver);
 }
 
+TEST(Procedure, OnlyAChangeStartsAStoppedEngine) {
+  Present present = running();
+  present.is_down = present.is_stopped = true;
+  EXPECT_EQ(choose_procedure(kSame, present).kind, Kind::Nothing);
+  EXPECT_EQ(choose_procedure(kCommand, present).kind, Kind::HandOver);
+}
+
 TEST(Procedure, OnlyACommandThatHasServedIsProtected) {
   EXPECT_EQ(choose_procedure(kCommand, {.has_served = true}).kind, Kind::RestartOnTrial);
   EXPECT_EQ(choose_procedure(kCommand, {}).kind, Kind::Restart);

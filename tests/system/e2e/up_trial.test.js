@@ -100,7 +100,8 @@ story('a new command is installed once it serves, and a wrong one is taken back'
   assert.match(said, /Kept, although left out +--listen 8001, --in-place, --receiver, \$TOKEN\n[^]*serves, and is installed/);
   assert.doesNotMatch(said, /hush|secret-topic/);
   const failed = await box.endsWith(1, `${INSTALL} -- sh -c 'echo "error: no flag $TOKEN"; exit 7' {port}`);
-  assert.match(failed, /exit code 7.*no flag hush.*\nThe last good command serves again/);
+  assert.match(failed, /exit code 7.*no flag hush.*\nIts output: fettle logs --previous chat\nThe last good command serves again/);
+  assert.strictEqual(await box.sh('fettle logs --previous chat'), 'error: no flag hush\n');
   assert.match(await box.endsWith(0, `${INSTALL} -- ${command} tokenMs=1`), /Nothing has changed/);
   await box.assertUnharmed(users);
 });
@@ -113,7 +114,7 @@ story('at llama.cpp no stream is lost to a good flag, a typo, a missing model or
     const users = await box.startUsers({ ...TINY_MODEL, tokens: 60, everyMs: 1000 });
     assert.match(await box.endsWith(0, `${INSTALL} -- ${command} -np 2`), /gains +-np 2\n/);
     const wrong = [
-      [1, `${command} --ctx-sise 8192`, /invalid argument: --ctx-sise.*\nThe last good command serves again/],
+      [1, `${command} --ctx-sise 8192`, /invalid argument: --ctx-sise[^]*\nThe last good command serves again/],
       [2, command.replace('tiny.gguf', 'gone.gguf'), /gone.gguf: No such file/],
       [1, `${command} --lora other/own.yaml`, TAKEN_BACK],
       [1, command.replace('tiny.gguf', 'stuck.gguf'), TAKEN_BACK]];
@@ -170,12 +171,38 @@ story('a trial outlasts its terminal and a crash of the session, and a kill leav
   await box.host.reboot();
   await box.serves(/.*8002 generic/);
 
+  for (const order of ['kill -s KILL', 'stop']) {
+    await begin('tokenMs=1');
+    await box.sh(`systemctl --user ${order} fettle-up-chat`);
+    await box.shows('cat said', /Fettle ended before/);
+    await box.sh('systemctl --user restart fettle-up-chat');
+    await box.serves(/.*8002 generic/);
+  }
+
   await begin('tokenMs=2');
   await box.sh('kill -KILL $(cat pid); pkill -KILL -u alice -fx "fettle session"');
   assert.match(await box.endsWith(4, `${INSTALL} -- ${slowly('')}`), /Another --install of chat is under way.*cancel \d/);
   await box.sh('touch go');
   await box.shows('cat .local/state/fettle/chat/installed.json', /tokenMs=2/);
   await box.serves(/.*tokenMs=2'/);
+});
+
+story('a stop lasts through a reboot and an unchanged repeat, and a change ends it', LIMITS, async (box) => {
+  const command = `${EMULATED} {port} generic`;
+  const ask = `curl -si 127.0.0.1:${PORT}/v1/chat/completions -d '{"model": "reciter", "messages": [{"role": "user", "content": "hello"}]}'`;
+  await box.endsWith(0, `${INSTALL} --in-place --listen ${PORT} ${RECEIVER} -- ${command}`);
+  await box.serves(/.*generic/);
+  await box.endsWith(0, 'fettle stop --for 1h');
+  await box.host.reboot();
+  await box.shows('fettle status', /chat is stopped on purpose/);
+  assert.match(await box.endsWith(0, `${INSTALL} -- ${command}`), /stays stopped/);
+  await box.shows(ask, /503[^]*"stopped"/);
+  for (const [code, change] of [[0, `-- ${command} tokenMs=1`], [1, '-- false {port}'], [0, `--verbose -- ${command}`]]) {
+    await box.endsWith(0, 'fettle stop');
+    assert.match(await box.endsWith(code, `${INSTALL} ${change}`), /This ends `fettle stop`/);
+    assert.match(await box.sh(ask), /^HTTP.1.1 200/);
+  }
+  assert.strictEqual(await box.sh('cat /srv/alerts'), '');
 });
 
 story('a new option restarts Fettle, also on trial, and so does a repeat after an upgrade', LIMITS, async (box) => {
