@@ -19,6 +19,7 @@ inline constexpr const char* kMemberPath = "/etc/fettle/fettled.yaml";
 inline constexpr const char* kSpecPattern = "/etc/fettle/conf.d/*.yaml";
 inline constexpr const char* kSpecPath = "/etc/fettle/conf.d/services.yaml";
 inline constexpr const char* kSecretPath = "/etc/fettle/secrets/oncall_url";
+inline constexpr const char* kSecretsFolder = "/etc/fettle/secrets/";
 inline constexpr const char* kKeyPath = "/etc/fettle/secrets/api_key";
 inline constexpr const char* kTlsFolder = "/etc/fettle/tls/";
 inline constexpr const char* kOriginalsFolder = "/etc/fettle/originals";

@@ -406,6 +406,10 @@ Result<Found> look(const Options& options) {
   paths.insert(paths.end(), {kMemberPath, kDropInPath});
   if (!options.receiver.empty()) paths.emplace_back(kSecretPath);
   if (!options.api_key.empty()) paths.emplace_back(kKeyPath);
+  const bool may_move = options.in_place || options.recommends;
+  if (may_move)
+    std::ranges::copy(io::glob(std::string(kSecretsFolder) + "*_unit_key"),
+                      std::back_inserter(paths));
   for (const std::string& path : paths) {
     FETTLE_TRY(const auto text, read_if_there(path));
     if (text) found.files[path] = *text;
@@ -425,7 +429,6 @@ Result<Found> look(const Options& options) {
     for (const PublishedPort& port : container.ports) found.ports.insert(port.host.port);
   }
   if (!options.only_nodes) FETTLE_CHECK(find_balancers(options, processes, found));
-  const bool may_move = options.in_place || options.recommends;
   if (may_move) found.units = read_moved_units();
   FETTLE_CHECK(look_at_servers(with_moved_engines(found, options), found.listeners, found));
   if (may_move) add_engine_units(found);

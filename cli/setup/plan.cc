@@ -152,7 +152,8 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
                          " is Fettle's gateway, and no engine. Name its servers on other hosts "
                          "with --node HOST:PORT.");
   }
-  plan.services = choose_services(found, options, plan.notes);
+  plan.services =
+      choose_services(options.in_place ? with_units_keys(found) : found, options, plan.notes);
   add_pools(found, options, plan);
   plan.restart_changes = restart_advice(plan.services);
   Words backends;
@@ -212,8 +213,7 @@ std::optional<Plan> recommend_in_place(const Found& found, Options options, cons
   plan.notes.emplace_back(
       "No load balancer was found, so Fettle's gateway takes the engine's address, and no client "
       "changes. With --yes, pass --in-place for that. --gateway gives it a port of its own "
-      "instead, "
-      "without a restart, and --no-gateway leaves it out.");
+      "instead, without a restart, and --no-gateway leaves it out.");
   return plan;
 }
 

@@ -1,6 +1,7 @@
 #include "cli/setup/restart_advice.h"
 
 #include "base/text.h"
+#include "cli/setup/unit/unit_text.h"
 #include "core/model/unit_name.h"
 
 namespace fettle::cli::setup {
@@ -27,23 +28,13 @@ std::string unit_text(const std::string& text) {
   return escaped;
 }
 
-std::string exec_word(const std::string& word) {
-  if (shell_word(word) == word) return word;
-  std::string quoted = "\"";
-  for (const char c : unit_text(word)) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted.append(c == '$' ? 2 : 1, c);
-  }
-  return quoted + '"';
-}
-
 void advise_on_process(const std::string& node, const BareProcess& process,
                        std::vector<Change>& advice) {
   std::string up = "cd " + shell_word(process.folder) + " && fettle up --receiver URL --";
   Words start;
   for (const std::string& word : without_keys(process.arguments)) {
     up += " " + shell_word(word);
-    start.push_back(exec_word(start.empty() ? process.program : word));
+    start.push_back(quoted_unit_word(start.empty() ? process.program : word));
   }
   advice.push_back({"Fettle cannot restart " + node +
                         ". Instead of this setup, stop it, and start it as " + process.user +

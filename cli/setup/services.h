@@ -32,9 +32,10 @@ struct Service {
   bool at_gateway = false;
   std::optional<core::Address> listen;  // of the gateway; set by the plan
   std::vector<core::Address> also_listen;
-  bool in_place = false;  // `listen` and `also_listen` were the addresses of its only node
-  Words paths;            // that it passes beside the usual ones
-  bool has_key = false;   // setup was given the servers' API key
+  bool in_place = false;   // `listen` and `also_listen` were the addresses of its only node
+  Words paths;             // that it passes beside the usual ones
+  bool has_key = false;    // setup was given the servers' API key
+  std::string own_secret;  // the name of the secret with the key from its unit; empty: none
 
   std::string drill() const { return name + "-kill"; }
   std::string hang_drill() const { return name + "-hang"; }

@@ -95,7 +95,7 @@ spec::edit::NewService describe(const std::string& member, const Service& servic
   spec::edit::NewService found{.name = service.name,
                                .servers = traits_of(service.nodes),
                                .evidence = is.evidence,
-                               .key_secret = service.has_key ? "api_key" : "",
+                               .key_secret = service.has_key ? "api_key" : service.own_secret,
                                .model_may_change = service.in_place || is.model.empty(),
                                .is_only_found = true};
   if (service.discover.empty()) found.nodes = describe_nodes(member, service);

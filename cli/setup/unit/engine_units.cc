@@ -1,6 +1,7 @@
 #include "cli/setup/unit/engine_units.h"
 
 #include "base/text.h"
+#include "cli/setup/found.h"
 #include "cli/setup/listeners.h"
 #include "spec/addresses.h"
 
@@ -79,8 +80,31 @@ bool reads_port_variable(const OwnersCommand& command) {
          });
 }
 
+/// How the profile's server is told an address. A profile that does not say gets the usual flags.
+std::string address_example(const spec::Engine& profile, const std::string& host,
+                            const std::string& port) {
+  Words variables;
+  Words flags;
+  const auto add = [&](const spec::EngineSetting& setting, const std::string& value) {
+    if (!setting.flags.empty()) {
+      flags.push_back(setting.flags.front() + " " + value);
+    } else if (!setting.variable.empty()) {
+      variables.push_back(setting.variable + "=" + value);
+    }
+  };
+  add(profile.host, host);
+  add(profile.port, port);
+  add(profile.address, host + ":" + port);
+  if (!variables.empty()) {
+    const std::string program = profile.commands.empty() ? "COMMAND" : profile.commands.front();
+    flags.insert(flags.begin(), {joined(variables, " "), joined(split(program, "*"), "")});
+  }
+  return flags.empty() ? "--host " + host + " --port " + port : joined(flags, " ");
+}
+
 /// The defaults keep the engine at its address whenever Fettle does not start it.
-std::string edit_for(const OwnersCommand& command, const core::Address& now) {
+std::string edit_for(const OwnersCommand& command, const std::string& engine,
+                     const core::Address& now) {
   const std::string port = std::to_string(now.port);
   std::string place = "the `ExecStart=` of " + command.line.file->path;
   std::string text = command.line.command;
@@ -90,17 +114,17 @@ std::string edit_for(const OwnersCommand& command, const core::Address& now) {
     if (in_script || command.line.command.contains(port) || !names_it) continue;
     std::tie(place, text, in_script) = std::tuple(path, script, true);
   }
-  const bool is_ollama = engine_named_in(text) == "ollama" && !text.contains("docker ");
-  const std::string host = is_ollama && now.host == "::" ? "0.0.0.0" : now.host;
+  const spec::Engine& profile = spec::profile_of(engine.empty() ? engine_named_in(text) : engine);
+  const bool runs_container = text.contains("docker ") || text.contains("podman ");
+  const bool takes_both = profile.binding.wildcard == "both" && !runs_container;
+  const std::string host = takes_both && now.host == "::" ? "0.0.0.0" : now.host;
   const auto read = [&](const std::string& name, const std::string& otherwise) {
     if (place.ends_with(".py")) return "os.environ.get(\"" + name + "\", \"" + otherwise + "\")";
     return "${" + name + (in_script ? ":-" + otherwise : "") + "}";
   };
   const std::string at_host = read(kHostVariable, host), at_port = read(kPortVariable, port);
-  std::string line = "--host " + at_host + " --port " + at_port;
-  if (is_ollama) line = "OLLAMA_HOST=" + at_host + ":" + at_port + " ollama serve";
-  if (text.contains("docker ") || text.contains("podman "))
-    line = "-p " + at_host + ":" + at_port + ":PORT_IN_THE_CONTAINER";
+  std::string line = address_example(profile, at_host, at_port);
+  if (runs_container) line = "-p " + at_host + ":" + at_port + ":PORT_IN_THE_CONTAINER";
   if (place.ends_with(".py")) line = "host=" + at_host + ", port=int(" + at_port + ")";
   std::string edit = "In " + place + ", give the server its address like this:\n    " + line;
   if (in_script) return edit + "\nThen run this command again.";
@@ -121,7 +145,7 @@ Result<std::vector<core::Address>> own_addresses(const EngineUnit& unit,
   if ((moved && !may_be_only_ipv6) || reads_port_variable(command)) return move.listen;
   if (moved) return fail(Code::Invalid, "it may take only IPv6 at `::`. Name 0.0.0.0 as its host.");
   return fail(Code::Invalid, "Fettle cannot set the address in its command. " +
-                                 edit_for(command, move.listen.front()));
+                                 edit_for(command, unit.engine, move.listen.front()));
 }
 
 }  // namespace
@@ -155,6 +179,26 @@ Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
       .restarts = !unit.is_moved};
 }
 
+std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host) {
+  const auto command = owners_command(unit, host);
+  if (!command) return "";
+  Words variables;
+  for (const auto& [name, value] : command->host.environment) variables.push_back(name);
+  const std::string source = key_source_in(joined(command->words, " "), variables);
+  std::string keys = has(variables, source) ? command->host.environment.at(source) : "";
+  std::string previous;
+  for (const std::string& word : command->words) {
+    if (previous == "--api-key") keys = word;
+    if (word.starts_with("--api-key=")) keys = word.substr(word.find('=') + 1);
+    previous = word;
+  }
+  return has_control(keys) ? "" : keys.substr(0, keys.find(','));
+}
+
+std::string key_secret_of(const std::string& unit) {
+  return name_from(unit.substr(0, unit.rfind('.'))) + "_unit_key";
+}
+
 Words changes_since_move(const EngineUnit& unit, const EngineUnits& all) {
   const std::string& name = unit.files.name;
   const auto before = move_of(unit.files);
@@ -168,6 +212,13 @@ Words changes_since_move(const EngineUnit& unit, const EngineUnits& all) {
     return {name + " now names the address " + addresses_text(now->move.listen) +
             ", but the gateway listens for it at " + addresses_text(before->listen) +
             ". To follow it, repeat `fettle setup --in-place` with --replace."};
+  }
+  const std::string key_path = kSecretsFolder + key_secret_of(name);
+  const std::string copy = all.host.read_file(key_path);
+  const std::string key = api_key_of(unit.files, all.host);
+  if (!copy.empty() && !key.empty() && copy != key + "\n") {
+    return {name + " now has another API key than the probes' copy in " + key_path +
+            ". Restart the unit, and repeat `fettle setup --in-place` with --replace."};
   }
   if (!now->drop_in.changes()) return {};
   return {name + " was edited, so the fallback command in " + now->drop_in.path +

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/setup/balancer.h"
+#include "cli/setup/engines.h"
 #include "cli/setup/unit/drop_in.h"
 
 namespace fettle::cli::setup {
@@ -13,6 +14,9 @@ struct EngineUnit {
   Variables properties;                  // of `systemctl show`
   std::vector<core::Address> listening;  // where its engine is now, or the gateway for it
   bool is_moved = false;                 // the engine responds where the drop-in puts it
+  std::string engine;                    // its profile, by its responses; empty: not known
+  std::string api_key;  // from its command or variables, if the engine asks for it and accepts it
+  Identity with_key;    // what the engine then says of itself
 };
 
 struct EngineUnits {
@@ -38,6 +42,13 @@ inline constexpr const char* kUnitProperties =
 /// by the lines to edit.
 Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
                            std::uint16_t engine_port);
+
+/// The first key in the unit's command or variables. Empty: none. It reads no `--api-key-file`,
+/// because the unit's user could name any file there, and would be sent its content.
+std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host);
+
+/// The name of the secret that holds a copy of that key.
+std::string key_secret_of(const std::string& unit);
 
 /// How a unit with a drop-in has changed since that was written, in sentences.
 Words changes_since_move(const EngineUnit& unit, const EngineUnits& all);

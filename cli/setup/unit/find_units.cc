@@ -7,6 +7,7 @@
 #include <filesystem>
 
 #include "cli/commands/service.h"
+#include "cli/setup/ask.h"
 #include "core/model/unit_name.h"
 #include "io/loop/files.h"
 #include "io/net/whereabouts.h"
@@ -120,6 +121,15 @@ std::vector<core::Address> addresses_of_server(const Found& found, const core::A
   return all;
 }
 
+void try_own_key(const core::Address& address, const InPlaceHost& host, EngineUnit& unit) {
+  const std::string key = api_key_of(unit.files, host);
+  if (key.empty()) return;
+  const Identity with_key = ask_servers({{address, {}}}, key).at(address).identity;
+  if (!with_key.answers || with_key.needs_key) return;
+  unit.with_key = with_key;
+  unit.api_key = key;
+}
+
 core::Address reached_on_this_host(const core::Address& listen) {
   return {spec::is_wildcard(listen.host) ? "127.0.0.1" : listen.host, listen.port};
 }
@@ -174,7 +184,10 @@ EngineUnits read_moved_units() {
 Options with_moved_engines(const Found& found, Options options) {
   for (const auto& [name, unit] : found.units.by_name) {
     const auto move = move_of(unit.files);
-    if (!move || listener_at(found.listeners, move->engine) == nullptr) continue;
+    if (!move) continue;
+    const bool listens = listener_at(found.listeners, move->engine) != nullptr ||
+                         container_at(found.containers, move->engine, true) != nullptr;
+    if (!listens) continue;
     std::erase_if(options.nodes, [&](const std::string& node) {
       const core::Address named = core::parse_address(node).value_or(core::Address{});
       return std::ranges::any_of(move->listen, [&](const core::Address& at) {
@@ -193,6 +206,8 @@ void add_engine_units(Found& found) {
     if (!found.units.by_name.contains(asked.unit))
       found.units.by_name[asked.unit] = read_engine_unit(asked.unit);
     EngineUnit& unit = found.units.by_name.at(asked.unit);
+    unit.engine = asked.identity.engine;
+    if (asked.identity.needs_key) try_own_key(address, found.units.host, unit);
     const auto move = move_of(unit.files);
     if (!move || move->engine != address) {
       if (unit.listening.empty()) unit.listening = addresses_of_server(found, address, asked.unit);

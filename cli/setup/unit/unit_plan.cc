@@ -62,6 +62,16 @@ Status take_address(const Found& found, Service& service, std::set<std::uint16_t
     const Words changes = changes_since_move(unit, found.units);
     plan.notes.insert(plan.notes.end(), changes.begin(), changes.end());
   }
+  if (!unit.api_key.empty() && !service.has_key) {
+    service.own_secret = key_secret_of(move.unit);
+    File secret{kSecretsFolder + service.own_secret, unit.api_key + "\n", true};
+    if (std::ranges::count(plan.files, secret.path, &File::path) > 0) {
+      return fail(Code::Invalid, move.unit + " and another unit would share " + secret.path +
+                                     ". Give them shorter names that differ.");
+    }
+    if (found.files.contains(secret.path)) secret.before = found.files.at(secret.path);
+    plan.files.push_back(std::move(secret));
+  }
   plan.moves.push_back(std::move(move));
   return {};
 }
@@ -84,7 +94,17 @@ void add_move_notes(const Found& found, Plan& plan) {
 
 }  // namespace
 
+Found with_units_keys(Found found) {
+  for (auto& [address, asked] : found.servers) {
+    const auto unit = found.units.by_name.find(asked.unit);
+    if (unit != found.units.by_name.end() && !unit->second.api_key.empty())
+      asked.identity = unit->second.with_key;
+  }
+  return found;
+}
+
 void take_addresses(const Found& found, Plan& plan) {
+  leave_balancers(plan);
   std::set<std::uint16_t> used = found.ports;
   Words obstacles;
   Words movable;
@@ -105,7 +125,6 @@ void take_addresses(const Found& found, Plan& plan) {
   }
   plan.obstacle = joined(obstacles, "\n");
   if (!obstacles.empty()) plan.moves.clear();
-  leave_balancers(plan);
   add_move_notes(found, plan);
 }
 

@@ -6,6 +6,9 @@
 
 namespace fettle::cli::setup {
 
+/// `found`, with what each engine says of itself when it gets the key from its unit.
+Found with_units_keys(Found found);
+
 /// After the services were chosen. Fills `plan.moves`, or `plan.obstacle` if any engine cannot be
 /// moved.
 void take_addresses(const Found& found, Plan& plan);

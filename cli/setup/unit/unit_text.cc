@@ -185,7 +185,7 @@ Words drop_in_folders_of(const std::string& unit) {
 Words unit_words(std::string_view text) { return split_unquoted(text, true); }
 
 std::string quoted_unit_word(const std::string& text) {
-  if (shell_word(text) == text && !text.contains('%')) return text;
+  if (shell_word(text) == text) return text;
   std::string quoted = "\"";
   for (const char c : printable(text)) {
     if (c == '"' || c == '\\') quoted += '\\';

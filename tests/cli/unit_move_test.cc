@@ -1,0 +1,222 @@
+// `fettle setup --in-place` for systemd units: reading a unit, the drop-in, and the refusals.
+#include <gtest/gtest.h>
+
+#include "base/text.h"
+#include "cli/setup/unit/start_watch.h"
+#include "site.h"
+
+namespace fettle::cli::setup::unit_move_test {
+
+using namespace std::chrono_literals;
+
+constexpr const char* kVllm = "ExecStart=/bin/vllm serve m --host 127.0.0.1 --port 8000\n";
+const core::Address kFormer{"127.0.0.1", 8000};
+
+UnitFiles files_of(const std::string& service) {
+  return {"chat@a-b.service", {{"/etc/systemd/system/chat@.service", "[Service]\n" + service}}};
+}
+
+Words command_of(const std::string& service, const Variables& variables = {}) {
+  const UnitFiles unit = files_of(service);
+  return expand_command(start_line_of(unit).value(), unit.name, variables).value();
+}
+
+/// A host with one vLLM at kFormer. `others`: further files, by path.
+Found host_with(const std::string& service, const Variables& others = {}) {
+  Found found{.host_name = "gpu1", .loose = {kFormer}, .ports = {8000}};
+  const UnitFiles files = files_of(service);
+  found.servers[kFormer] = {{true, "vllm", "it says so", "m"}, true, files.name};
+  found.units.by_name[files.name] = {.files = files, .listening = {kFormer}};
+  found.units.program = "/usr/bin/fettle";
+  found.units.host.read_file = [others](const std::string& path) {
+    return others.contains(path) ? others.at(path) : "";
+  };
+  found.units.host.output_of = [](const Words&) { return ""; };
+  return found;
+}
+
+EngineUnit& unit_in(Found& found) { return found.units.by_name.begin()->second; }
+
+Plan plan_for(const Found& found) {
+  return make_plan(found, {.yes = true, .in_place = true, .guided = true}).value();
+}
+
+Found after_setup(Found found) {
+  const Plan plan = plan_for(found);
+  for (const File& file : plan.files) found.files[file.path] = file.text;
+  unit_in(found).files.drop_in = plan.moves.at(0).drop_in.text;
+  unit_in(found).is_moved = true;
+  found.ports = {plan.moves.at(0).move.engine.port};
+  return found;
+}
+
+TEST(UnitText, ACommandIsExpandedAsSystemdDoes) {
+  const Variables variables{{"A", "one 'two three'"}};
+  EXPECT_EQ(command_of("ExecStart=-/x $A ${A} a$A $$A $NONE ${NONE} ${A:-b}\n", variables),
+            (Words{"/x", "one", "two three", "one 'two three'", "a$A", "$A", "", "${A:-b}"}));
+  EXPECT_EQ(command_of("ExecStart=:/x $A\n", variables), (Words{"/x", "$A"}));
+  EXPECT_EQ(command_of("ExecStart=/x %i %I %p 5%% 5%\n"),
+            (Words{"/x", "a-b", "a/b", "chat", "5%", "5%"}));
+  EXPECT_EQ(command_of("ExecStart=/x --j='{\"a\": 1}' \\\n# a comment\n \"\\x41\\t\" \\d \\;\r\n"),
+            (Words{"/x", "--j={\"a\": 1}", "A\t", "\\d", ";"}));
+  EXPECT_EQ(command_of("ExecStart=/old\nExecStart=\nExecStart = /new\n[Install]\nExecStart=/no"),
+            Words{"/new"});
+}
+
+TEST(UnitText, AnEnvironmentFileWinsOverEnvironment) {
+  const auto read = [](const std::string& path) {
+    return path == "/etc/a-b" ? "# A=no\nA=\"from file\"\n" : "";
+  };
+  EXPECT_EQ(variables_of(files_of("EnvironmentFile=-/etc/%i\nEnvironment=A=1 \"B=2 3\"\n"), read),
+            (Variables{{"A", "from file"}, {"B", "2 3"}}));
+}
+
+TEST(UnitMove, TheGatewayTakesTheAddressAndTheNodeIsOnLoopback) {
+  Found found = host_with(kVllm);
+  found.ports.insert(28000);
+  const Plan plan = plan_for(found);
+  ASSERT_EQ(plan.obstacle, "");
+  EXPECT_EQ(plan.gateway_addresses(), Words{"127.0.0.1:8000"});
+  EXPECT_EQ(to_string(plan.spec->services.at(0).nodes.at(0).address), "127.0.0.1:28001");
+  EXPECT_EQ(move_of({.drop_in = plan.moves.at(0).drop_in.text}), plan.moves.at(0).move);
+  EXPECT_TRUE(joined(plan.notes).contains("will restart"));
+  EXPECT_FALSE(joined(plan.notes).contains("GPUs"));
+  found.containers.emplace_back();
+  EXPECT_TRUE(joined(plan_for(found).notes).contains("can take the GPUs"));
+}
+
+TEST(UnitMove, ThePortMayComeFromAFlagAVariableOrTheDefault) {
+  for (const char* service :
+       {"ExecStart=/bin/llama-server --port=8000", "ExecStart=/bin/llama-server",
+        "Environment=LLAMA_ARG_PORT=8000\nExecStart=/bin/llama-server"}) {
+    const Plan plan = plan_for(host_with(service));
+    ASSERT_EQ(plan.obstacle, "") << service;
+    EXPECT_EQ(plan.moves.at(0).move, (Move{{"127.0.0.1", 28000}, {kFormer}}));
+  }
+}
+
+TEST(UnitMove, ASecondRunChangesNothing) {
+  const Plan plan = plan_for(after_setup(host_with(kVllm)));
+  EXPECT_EQ(plan.obstacle, "");
+  EXPECT_FALSE(plan.moves.at(0).changes());
+  EXPECT_TRUE(std::ranges::none_of(plan.files, &File::changes));
+}
+
+TEST(UnitMove, ALaterEditIsReported) {
+  Found found = after_setup(host_with(kVllm));
+  const auto changes = [&](const std::string& line) {
+    unit_in(found).files.files.push_back({"/override.conf", "[Service]\nExecStart=\n" + line});
+    return joined(changes_since_move(unit_in(found), found.units));
+  };
+  EXPECT_EQ(changes(kVllm), "");
+  EXPECT_TRUE(changes("ExecStart=/bin/vllm serve n --host 127.0.0.1").contains("outdated"));
+  EXPECT_TRUE(changes("ExecStart=/opt/run.sh").contains("cannot be moved"));
+  EXPECT_TRUE(changes("ExecStart=/bin/vllm serve --host 127.0.0.1 --port 81").contains(":81, but"));
+  EXPECT_TRUE(plan_for(found).obstacle.contains("--replace"));
+}
+
+TEST(UnitMove, AUnitThatCannotBeMovedIsAnObstacleThatNamesTheCause) {
+  const Variables causes{
+      {std::string(kVllm) + "IPAddressAllow=10.0.0.0/8", "`IPAddressAllow=`"},
+      {std::string(kVllm) + "PrivateNetwork=yes", "`PrivateNetwork=`"},
+      {std::string(kVllm) + "Sockets=a.socket", "socket activation"},
+      {"ExecStart=@/bin/vllm name serve", "prefix"},
+      {"ExecStart=/bin/vllm serve %m", "%m"},
+      {"ExecStart=/bin/vllm serve --port 9", "its files say"},
+      {"ExecStart=/bin/docker run -p 8000:8000 a vllm serve", "-p ${FETTLE_HOST}"},
+      {"ExecStart=/bin/sh -c 'vllm serve'", "Environment=FETTLE_HOST="}};
+  for (const auto& [service, cause] : causes) {
+    const Plan plan = plan_for(host_with(service));
+    EXPECT_TRUE(plan.obstacle.contains(cause)) << service << ": " << plan.obstacle;
+    EXPECT_TRUE(plan.moves.empty());
+  }
+  EXPECT_EQ(plan_for(host_with(std::string(kVllm) + "PrivateNetwork=no")).obstacle, "");
+}
+
+TEST(UnitMove, AScriptIsMovedAfterTheEditThatSetupPrints) {
+  const auto obstacle = [](const std::string& flags) {
+    const Variables script{{"/opt/run", "#!/bin/sh\nexec vllm serve " + flags}};
+    return plan_for(host_with("WorkingDirectory=/opt\nExecStart=/bin/sh run", script)).obstacle;
+  };
+  const std::string edit = "--host ${FETTLE_HOST:-127.0.0.1} --port ${FETTLE_PORT:-8000}";
+  EXPECT_TRUE(obstacle("--port 8000").contains(edit));
+  EXPECT_EQ(obstacle(edit), "");
+}
+
+TEST(UnitMove, ThePrintedEditComesFromTheProfile) {
+  const auto obstacle = [](const std::string& engine) {
+    Found found = host_with("ExecStart=/opt/run", {{"/opt/run", "#!/bin/sh\n$SERVER 8000"}});
+    unit_in(found).engine = engine;
+    unit_in(found).listening = {{"::", 8000}};
+    return plan_for(found).obstacle;
+  };
+  EXPECT_TRUE(obstacle("ollama").contains(
+      " OLLAMA_HOST=${FETTLE_HOST:-0.0.0.0}:${FETTLE_PORT:-8000} ollama serve\n"));
+  EXPECT_TRUE(obstacle("").contains(" --host ${FETTLE_HOST:-::} --port ${FETTLE_PORT:-8000}\n"));
+}
+
+TEST(UnitMove, TheCopyOfAKeyIsPrivateAndIsComparedWithTheOriginal) {
+  const std::string service = std::string(kVllm) + "EnvironmentFile=/etc/chat";
+  const std::string path = kSecretsFolder + key_secret_of("chat@a-b.service");
+  const auto with_key = [&](const std::string& key) {
+    Found found = host_with(service, {{"/etc/chat", "VLLM_API_KEY=" + key}, {path, "s3cret\n"}});
+    unit_in(found).api_key = key;
+    unit_in(found).with_key = found.servers.at(kFormer).identity;
+    return found;
+  };
+  const Plan plan = plan_for(with_key("s3cret"));
+  EXPECT_FALSE(plan.moves.at(0).drop_in.text.contains("s3cret"));
+  for (const File& file : plan.files) {
+    EXPECT_EQ(file.text.contains("s3cret"), file.path == path);
+    EXPECT_EQ(file.secret, file.path == path);
+  }
+  const auto changes = [&](const std::string& key) {
+    Found found = after_setup(with_key(key));
+    return joined(changes_since_move(unit_in(found), found.units));
+  };
+  EXPECT_EQ(changes("s3cret"), "");
+  EXPECT_TRUE(changes("newer").contains("another API key"));
+}
+
+TEST(UnitMove, ThePrivateCommandOfAUnitStaysPrivate) {
+  Found found = host_with("ExecStart=/bin/vllm serve --host 127.0.0.1 --api-key s3cret,b\n");
+  EXPECT_FALSE(plan_for(found).moves.at(0).drop_in.secret);
+  unit_in(found).files.files.front().is_private = true;
+  const File drop_in = plan_for(found).moves.at(0).drop_in;
+  EXPECT_TRUE(drop_in.secret);
+  EXPECT_FALSE(with_hidden_command(drop_in.text).contains("s3cret"));
+  EXPECT_EQ(api_key_of(unit_in(found).files, found.units.host), "s3cret");
+}
+
+TEST(UnitMove, ADropInKeepsNoPrivilegeThatTheOwnerHasRemoved) {
+  Found found = after_setup(host_with("ExecStart=+/bin/vllm serve --host 127.0.0.1\n"));
+  EXPECT_FALSE(outranks_owner(unit_in(found).files, {.prefixes = "-+"}));
+  EXPECT_TRUE(outranks_owner(unit_in(found).files, {.prefixes = "-"}));
+}
+
+TEST(UnitMove, OnlyAnOperatorAtATerminalIsOfferedTheMoveUnasked) {
+  const auto moves = [](const std::string& service, const Options& options) {
+    return make_plan(host_with(service), options).value().moves.size();
+  };
+  EXPECT_EQ(moves(kVllm, {.guided = true, .recommends = true}), 1);
+  EXPECT_EQ(moves("ExecStart=/run.sh", {.guided = true, .recommends = true}), 0);
+  EXPECT_EQ(moves(kVllm, {.guided = true}), 0);
+  EXPECT_EQ(moves(kVllm, {.yes = true}), 0);
+}
+
+TEST(StartWatch, WaitsWhileAStartComputesAndWithinABound) {
+  const auto given_up_after = [](int busy_minutes) {
+    StartWatch watch("a", {});
+    for (int minute = 1;; ++minute) {
+      const std::string cpu = std::to_string(std::min(minute, busy_minutes)) + "0000000000";
+      const Variables shown{{"InvocationID", "a"}, {"CPUUsageNSec", cpu}};
+      if (!watch.update(shown, core::Time{} + minute * 1min)) return minute;
+    }
+  };
+  EXPECT_EQ(given_up_after(5), 7);
+  EXPECT_EQ(given_up_after(100), 30);
+  EXPECT_FALSE(StartWatch("a", {}).update({{"InvocationID", "b"}}, {}));
+  EXPECT_FALSE(StartWatch("a", {}).update({{"InvocationID", "a"}, {"ActiveState", "failed"}}, {}));
+}
+
+}  // namespace fettle::cli::setup::unit_move_test
