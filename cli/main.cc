@@ -3,6 +3,7 @@
 
 #include "cli/setup/unit/drop_in.h"
 #include "cli/setup/unit/exec_unit.h"
+#include "cli/up/entrypoint.h"
 #include "cli/verbs/verbs.h"
 
 namespace {
@@ -78,6 +79,9 @@ int main(int argc, char** argv) {
   if (chosen.common.format == cli::Format::Markdown && !one_incident) {
     std::fprintf(stderr, "markdown is for one incident: fettle incidents ID --output markdown\n");
     return kExitBadUsage;
+  }
+  if (!cli::up::find_history_in_container()) {
+    if (const auto act = act_in_compose_project(app, chosen, {argv + 1, argv + argc})) return act();
   }
   resolve_names_before_act(chosen);
   prefer_member_of_up(app, chosen);

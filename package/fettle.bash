@@ -135,7 +135,7 @@ _fettle() {
     ['fettle rollout start']='--reason --force --no-wait'
     ['fettle rollout status']='--follow'
     ['fettle run']='--node --reason --no-wait --dry-run'
-    ['fettle setup']='-y --yes --edit --dry-run --replace --observe --receiver --receiver-kind --name --cluster --address --haproxy-config --haproxy-socket --nginx-config --traefik-config --litellm-config --container-socket --backend --node --gateway --listen --no-gateway --in-place --invite --three-voters --api-key-file --tls-ca --path --compose'
+    ['fettle setup']='-y --yes --edit --dry-run --replace --observe --receiver --receiver-kind --name --cluster --address --haproxy-config --haproxy-socket --nginx-config --traefik-config --litellm-config --container-socket --backend --node --gateway --listen --no-gateway --in-place --invite --three-voters --api-key-file --tls-ca --path --compose-file --compose'
     ['fettle silence add']='--for --reason'
     ['fettle slo']='--window'
     ['fettle spec']='--revision --history'
@@ -147,7 +147,7 @@ _fettle() {
     ['fettle token create']='--role --for'
     ['fettle unfreeze']='--service'
     ['fettle uninstall']='--name --yes --dry-run --package'
-    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose --name --install --drop --in-place --no-gateway'
+    ['fettle up']='--receiver --receiver-kind --file --listen --api-key-file --tls-ca --path --ui-port --ui-listen --gateway-memory --access-log --verbose --name --install --drop --in-place --no-gateway --entrypoint --prepare-volume'
     ['fettle validate']='-f --file --syntax'
   )
   local -A values=(
@@ -252,6 +252,7 @@ _fettle() {
     ['fettle setup --api-key-file']='@files'
     ['fettle setup --tls-ca']='@files'
     ['fettle setup --path']='@none'
+    ['fettle setup --compose-file']='@files'
     ['fettle setup --compose']='@files'
     ['fettle silence add --for']='@none'
     ['fettle silence add --reason']='@none'

@@ -3,6 +3,8 @@ fettle_library(proposal
   SOURCES access_advice.cc advice.cc cluster.cc containers.cc coverage.cc deaths.cc engines.cc first_balancer.cc gateway.cc
     engine_ports.cc haproxy.cc in_place.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc signs.cc words.cc yaml.cc
     compose/compose_plan.cc edit/compose_file.cc edit/connection.cc edit/splice.cc
+    override/compose_call.cc override/compose_model.cc override/container_command.cc override/container_settings.cc
+    override/override_plan.cc override/relocate.cc
     membership/config_edits.cc membership/model_match.cc
     unit/drop_in.cc unit/engine_units.cc unit/start_watch.cc unit/unit_plan.cc unit/unit_text.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
@@ -11,6 +13,8 @@ fettle_library(setup
     host_access.cc in_place_host.cc named_servers.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
     compose/compose_setup.cc join_host.cc process_owner.cc steps.cc traefik_config.cc write.cc
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc
+    override/docker_cli.cc override/override_removal.cc override/override_setup.cc override/program_copy.cc
+    override/project_commands.cc override/project_folder.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
     unit/exec_unit.cc unit/find_units.cc unit/move_units.cc unit/restore_units.cc
   LINKS fettle_proposal fettle_cli)

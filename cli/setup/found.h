@@ -53,6 +53,7 @@ struct Options {
   std::string invite;  // the name of a second host
   bool no_gateway = false;
   bool in_place = false;  // the gateway takes each engine's address
+  Words compose_files;
   Words paths;
   std::string api_key;        // of `nodes`
   std::string tls_ca;         // of `tls_nodes`

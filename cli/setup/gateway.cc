@@ -76,7 +76,16 @@ void add_changes(const Service& service, const std::string& own_host, Plan& plan
   if (pool == nullptr) {
     std::string url = client_url(*service.listen, own_host);
     if (service.identity.has_own_api) url.erase(url.rfind('/'));
-    return changes.push_back({"Send the clients of " + service.name + " to " + url});
+    changes.push_back({"Send the clients of " + service.name + " to " + url});
+    const auto is_of_compose = [](const Node& node) { return node.asked.container.contains('/'); };
+    if (core::is_loopback(service.listen->host) &&
+        std::ranges::any_of(service.nodes, is_of_compose)) {
+      changes.push_back(
+          {"No container reaches that address, so a front end in Compose would bypass Fettle. To "
+           "keep every client's address, run this in the project's folder instead:",
+           {"fettle setup --in-place --receiver URL && docker compose up -d"}});
+    }
+    return;
   }
   changes.push_back(change_at_pool(service, *balancer, *pool));
   if (balancer->container.empty()) return;

@@ -12,6 +12,7 @@
 #include "cli/setup/look.h"
 #include "cli/setup/membership/invitation.h"
 #include "cli/setup/named_servers.h"
+#include "cli/setup/override/override_setup.h"
 #include "cli/setup/report.h"
 #include "cli/setup/steps.h"
 #include "cli/setup/unit/find_units.h"
@@ -111,6 +112,10 @@ Status carry_out(Common common, const Options& options, const Plan& plan, Words&
 
 Status set_up(const Common& common, Options options, const NamedServers& named,
               const ComposeTarget& compose) {
+  if (options.in_place && named.urls.empty() && compose.folder.empty() && common.server.empty()) {
+    FETTLE_TRY(const bool is_project, set_up_override(common, options));
+    if (is_project) return {};
+  }
   FETTLE_CHECK(complete_invitation(options));
   FETTLE_CHECK(check_call(common, options, !options.dry_run && compose.folder.empty()));
   if (!named.urls.empty()) {

@@ -3,12 +3,30 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <filesystem>
 
+#include "base/text.h"
+#include "cli/setup/override/override_removal.h"
 #include "cli/setup/steps.h"
 #include "cli/uninstall/removal.h"
 
 namespace fettle::cli::uninstall {
 namespace {
+
+/// False: the current folder is no Compose project with Fettle.
+Result<bool> add_compose_project(Removal& removal) {
+  std::error_code ignored;
+  const std::string folder = std::filesystem::current_path(ignored);
+  FETTLE_TRY(const setup::OverrideRemoval found, setup::remove_override(folder, true));
+  removal.notes = found.notes;
+  if (found.removed.empty()) return !found.notes.empty();
+  const auto remove = [folder]() -> Status {
+    FETTLE_CHECK(setup::remove_override(folder, false));
+    return {};
+  };
+  removal.steps.push_back({"Remove " + joined(found.removed, " and ") + ".", remove});
+  return true;
+}
 
 Result<Removal> plan_removal(const Options& options) {
   Removal removal;
@@ -21,10 +39,19 @@ Result<Removal> plan_removal(const Options& options) {
   if (options.package) {
     note_own_engines(removal);
   } else {
+    FETTLE_TRY(const bool is_project, add_compose_project(removal));
+    if (is_project) return removal;
     add_own_engines("", removal);
   }
   if (!options.package || geteuid() == 0) add_system_services(options.package, removal);
   if (geteuid() == 0) note_engines_of_other_users(options.package, removal);
+  if (geteuid() == 0 && setup::runs_in_some_container()) {
+    removal.notes.push_back(
+        std::string(
+            "Compose projects go on with their own copy of Fettle. In a project's folder, ") +
+        (options.package ? "delete Fettle's override file" : "run `fettle uninstall`") +
+        ", and then run `docker compose up -d`.");
+  }
   return removal;
 }
 

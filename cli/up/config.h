@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/setup/in_place.h"
+#include "cli/setup/override/container_settings.h"
 #include "cli/up/paths.h"
 #include "cli/up/servers.h"
 #include "core/model/ip_range.h"
@@ -41,6 +42,8 @@ struct Settings {
   bool chooses_port = false;                    // `listen` gives way to the engine
   bool is_unit = false;                         // it runs as the unit of --install
   std::map<std::string, std::string> warnings;  // for `status`, by topic; an empty one is none
+  std::optional<setup::ContainerSettings> container;  // with --entrypoint
+  std::vector<std::string> container_gpus;            // the devices that it could use at its start
 
   [[nodiscard]] std::string service() const {
     return paths.name.empty() ? kEngineService : paths.name;
@@ -50,6 +53,7 @@ struct Settings {
   [[nodiscard]] spec::Engines engines() const;
   /// How other commands reach this member: `fettle --name chat`.
   [[nodiscard]] std::string cli() const {
+    if (container) return container->cli;
     return paths.name.empty() ? "fettle" : "fettle --name " + paths.name;
   }
   /// Equal for two runs of the same command.

@@ -139,12 +139,14 @@ void EngineFollower::check_gpu(const FoundServer& engine) const {
   const bool must_hold = is.engine == "llamacpp" && !is.model.empty() && !engine.server.sleeps &&
                          !engine.gpu_request.contains("VISIBLE");
   std::string sign = start_.gpu_error.empty() ? "" : "its log says \"" + start_.gpu_error + "\"";
-  if (sign.empty() && must_hold) sign = "it has opened none";
-  if (engine.gpu_request.empty() || sign.empty() || (engine.holds_gpu && start_.gpu_error.empty()))
+  if (sign.empty() && must_hold && !engine.gpu_request.empty()) sign = "it has opened none";
+  const bool by_container = engine.gpu_request.empty() && !settings_.container_gpus.empty();
+  const std::string request = by_container ? "its container" : engine.gpu_request;
+  if (request.empty() || sign.empty() || (engine.holds_gpu && start_.gpu_error.empty()))
     return events_.on_alert({OwnAlert::About::Gpu, "", "The engine no longer lacks a GPU."});
   events_.on_alert({OwnAlert::About::Gpu, "lacks",
-                    "The engine runs on the CPU: " + engine.gpu_request + " asks for a GPU, but " +
-                        sign + ". To do: check the driver and the engine's build, and then run: " +
+                    "The engine runs on the CPU: " + request + " asks for a GPU, but " + sign +
+                        ". To do: check the driver and the engine's build, and then run: " +
                         "fettle restart " + settings_.service()});
 }
 

@@ -64,6 +64,8 @@ auto unlikeliness(const FoundServer& found) {
                     is.health_path == "/");
 }
 
+}  // namespace
+
 bool may_hold_gpu(pid_t pid) {
   std::error_code failed, closed;
   std::filesystem::directory_iterator file("/proc/" + std::to_string(pid) + "/fd", failed);
@@ -72,8 +74,6 @@ bool may_hold_gpu(pid_t pid) {
   }
   return failed == std::errc::permission_denied;
 }
-
-}  // namespace
 
 bool is_set_to_sleep(const core::Address& numeric) {
   if (!core::is_loopback(numeric.host)) return false;

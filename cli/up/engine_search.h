@@ -58,6 +58,9 @@ class EngineSearch {
   std::uint64_t downloaded_ = 0, bytes_then_ = 0;
 };
 
+/// The process has a device open that may be a GPU.
+bool may_hold_gpu(pid_t pid);
+
 /// llama.cpp's API does not show `--sleep-idle-seconds`, but a local process does.
 bool is_set_to_sleep(const core::Address& numeric);
 

@@ -18,6 +18,11 @@ namespace {
 
 constexpr mode_t kPrivateFolder = 0700;
 
+std::string& chosen_state_home() {
+  static std::string folder;
+  return folder;
+}
+
 struct flock whole_file() {
   struct flock lock{};
   lock.l_type = F_WRLCK;
@@ -71,7 +76,12 @@ std::string user_folder(const char* variable, const std::string& in_home) {
   return (account == nullptr ? "" : account->pw_dir) + ("/" + in_home);
 }
 
-std::string state_home() { return user_folder("XDG_STATE_HOME", ".local/state"); }
+std::string state_home() {
+  return chosen_state_home().empty() ? user_folder("XDG_STATE_HOME", ".local/state")
+                                     : chosen_state_home();
+}
+
+void use_state_home(const std::string& folder) { chosen_state_home() = folder; }
 
 Result<Paths> paths_of_name(const std::string& name) {
   constexpr std::size_t kNameBytesMax = 32;
@@ -116,7 +126,8 @@ Result<std::unique_ptr<Folder>> Folder::take(const Paths& paths) {
   auto folder = std::make_unique<Folder>(paths);
   FETTLE_CHECK(folder->lock());
   std::error_code failed;
-  folder->was_abandoned_ = std::filesystem::remove_all(paths.run(), failed) > 0;
+  const bool was_stopped = std::filesystem::exists(paths.stopping(), failed);
+  folder->was_abandoned_ = std::filesystem::remove_all(paths.run(), failed) > 0 && !was_stopped;
   FETTLE_CHECK(folder->make_inner_folders());
   return folder;
 }

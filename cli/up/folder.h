@@ -19,6 +19,8 @@ Paths paths_of_user();
 /// The folder in that variable, or else `in_home` in the user's home.
 std::string user_folder(const char* variable, const std::string& in_home);
 std::string state_home();
+/// In a container, whose variables belong to the engine. Call it before any thread starts.
+void use_state_home(const std::string& folder);
 /// In state_home(), which no cleaner of temporary files touches. Invalid: it is no name.
 Result<Paths> paths_of_name(const std::string& name);
 /// Of all names that have a folder, sorted.
@@ -49,7 +51,7 @@ class Folder {
   void renew();
   /// Keeps why this run ends in the lock's file, for last_run.h. Empty: an operator has ordered it.
   void record_end(const std::string& why) const;
-  /// The previous holder did not remove its files.
+  /// The previous holder ended without an order to, and did not remove its files.
   [[nodiscard]] bool was_abandoned() const { return was_abandoned_; }
 
  private:

@@ -47,7 +47,8 @@ alerts::Delivery delivery_for(const Settings& settings, const OwnAlert& alert,
     out.status = core::AlertStatus::Resolved;
   }
   out.title = out.service + ": " + state;
-  out.text = out.service + " on " + printable(io::host_name()) + ": " + alert.text;
+  const std::string host = settings.container ? settings.container->host : io::host_name();
+  out.text = out.service + " on " + printable(host) + ": " + alert.text;
   out.key = out.cluster + "/up-" + id + "/" + std::string(to_string(out.status)) + "/" +
             std::to_string(now.ms);
   using Json = nlohmann::ordered_json;

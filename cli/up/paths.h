@@ -23,6 +23,9 @@ struct Paths {
   /// A copy of --file.
   [[nodiscard]] std::string own_spec() const { return run() + "/file.yaml"; }
   [[nodiscard]] std::string engine_socket() const { return run() + "/engine.sock"; }
+  /// Exists once a stop was ordered, so a kill that follows is no surprise.
+  [[nodiscard]] std::string stopping() const { return run() + "/stopping"; }
+  [[nodiscard]] std::string exited_for_gpu() const { return folder + "/exited-for-gpu"; }
   [[nodiscard]] std::string kept() const { return name.empty() ? run() : folder; }
   [[nodiscard]] std::string data() const { return kept() + "/data"; }
   [[nodiscard]] std::string record() const { return kept() + "/engine.json"; }

@@ -2,6 +2,7 @@
 
 #include <sys/un.h>
 
+#include "cli/setup/override/container_command.h"
 #include "cli/up/folder.h"
 #include "cli/up/stored.h"
 #include "io/net/address.h"
@@ -79,7 +80,8 @@ Status move_engine_to(std::uint16_t port, const Options& options, Settings& sett
   setup::InPlaceWish wish{
       .command = settings.command, .free_port = port, .engines = settings.engines()};
   if (options.listen_is_given) wish.listen = settings.listen;
-  FETTLE_TRY(const setup::InPlace plan, setup::plan_in_place(wish, setup::this_host()));
+  const auto planner = settings.container ? setup::plan_in_container : setup::plan_in_place;
+  FETTLE_TRY(const setup::InPlace plan, planner(wish, setup::this_host()));
   settings.listen = plan.listen.front();
   settings.in_place = plan;
   return {};

@@ -10,7 +10,9 @@
 #include "cli/setup/named_servers.h"
 #include "cli/setup/plan.h"
 #include "cli/up/engine_command.h"
+#include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
+#include "cli/up/lost_gpu.h"
 #include "cli/up/member_files.h"
 #include "cli/up/user_unit.h"
 #include "io/host/proc_files.h"
@@ -84,7 +86,7 @@ Status read_servers(const Options& options, Settings& settings) {
     FETTLE_TRY(settings.urls, setup::resolve_servers(settings.urls, settings.listen));
     return {};
   }
-  const std::string host = io::host_name();
+  const std::string host = settings.container ? settings.container->host : io::host_name();
   settings.engine_node = setup::name_from((options.name.empty() ? "engine" : options.name) + "-" +
                                           host.substr(0, host.find('.')));
   for (const spec::ServerUrl& url : settings.urls) {
@@ -116,15 +118,21 @@ Status read_receiver(const Options& options, Settings& settings) {
 
 }  // namespace
 
-Result<Settings> settings_of(const Options& options) {
+Result<Settings> settings_of(const Options& options,
+                             const std::optional<setup::ContainerSettings>& container) {
   Settings settings{.paths = paths_of_user(),
                     .more_paths = options.paths,
                     .gateway_memory = options.gateway_memory,
                     .folder = options.folder,
-                    .has_gateway = !options.no_gateway};
+                    .has_gateway = !options.no_gateway,
+                    .container = container};
   if (!options.name.empty()) {
     FETTLE_TRY(settings.paths, paths_of_name(options.name));
     settings.is_unit = io::text_of_process(getpid(), "cgroup").contains(unit_of_name(options.name));
+  }
+  if (container) {
+    settings.container_gpus = gpus_of_container(settings.paths);
+    settings.warnings["history"] = about_lost_history();
   }
   FETTLE_TRY(settings.listen, spec::read_listen_option("--listen", options.listen));
   Status servers = read_servers(options, settings);

@@ -134,7 +134,7 @@ std::vector<std::string> about_limits(const Settings& settings, const core::Spec
     lines.push_back(std::string(restarts
                                     ? "Fettle restarts the engine if it fails."
                                     : "Fettle only watches the engine, and does not restart it.") +
-                    (settings.is_unit ? "" : " Ctrl-C stops both."));
+                    (settings.is_unit || settings.container ? "" : " Ctrl-C stops both."));
     return lines;
   }
   lines.insert(lines.end(),
@@ -165,6 +165,7 @@ std::vector<std::string> about_addresses(const Settings& settings, const Server&
   std::vector<std::string> lines{
       "Send requests to  " + address_for_clients(settings, first),
       "Web UI            " + where_to_connect(tls ? "https://" : "http://", settings.web_ui, "/")};
+  if (settings.container && !tls) lines.pop_back();  // only the container reaches it
   if (!tls) return lines;
   lines.push_back("  for its token   " + settings.cli() + " token create browser --role operator");
   lines.push_back("  its CA is       " + printable(settings.paths.ca()));
@@ -265,6 +266,9 @@ std::string about_exposed(const Server& engine, const Settings& settings) {
 }
 
 std::string about_replaced_program(const Settings& settings) {
+  if (settings.container)
+    return "Fettle's copy was replaced or removed, and the old version still runs. When the engine "
+           "may restart, recreate its container with `docker compose up -d`.";
   return "Fettle was upgraded or removed, and the old version still runs. The new one must restart "
          "the engine, and the port is closed meanwhile. When that suits you, " +
          (settings.is_unit

@@ -15,6 +15,7 @@
 #include "cli/setup/ask.h"
 #include "cli/up/engine_follower.h"
 #include "cli/up/folder.h"
+#include "cli/up/lost_gpu.h"
 #include "cli/up/member_files.h"
 #include "cli/up/port_claims.h"
 #include "cli/up/shared_state.h"
@@ -181,9 +182,21 @@ class Session {
       alerts_.add(one);
       if (one.about == OwnAlert::About::Gpu) warn("gpu", one.news.empty() ? "" : one.text, false);
     };
+    if (!settings_.container_gpus.empty()) {
+      lost_gpu_.emplace(
+          loop_, settings_, place_.guard,
+          LostGpu::Events{[this] { return follower_->is_up(); }, alert,
+                          [this](const std::string& why) { stop(fail(Code::Io, why)); }});
+    }
+    const auto of_follower = [this, alert](const OwnAlert& one) {
+      if (lost_gpu_ && one.about == OwnAlert::About::Gpu &&
+          lost_gpu_->take_start(!one.news.empty()))
+        return;
+      alert(one);
+    };
     follower_.emplace(
         loop_, settings_, record_, place_.guard,
-        EngineFollower::Events{std::bind_front(&Session::take_engine, this), alert,
+        EngineFollower::Events{std::bind_front(&Session::take_engine, this), of_follower,
                                [this](const std::string& line) { print("fettle: " + line); },
                                [this] { use_running_command(); }});
   }
@@ -368,7 +381,9 @@ class Session {
     if (is_stopping_ && number == SIGHUP) return;
     shared_.set_end(number == SIGHUP ? kTerminalClosed : "");
     if (member_.serves() && settings_.has_gateway) {
-      note("Stopping. Running requests get up to 30 s to finish; Ctrl-C ends them at once.");
+      note(settings_.container
+               ? "Stopping. Running requests may finish first."
+               : "Stopping. Running requests get up to 30 s to finish; Ctrl-C ends them at once.");
     }
     stop({});
   }
@@ -403,6 +418,7 @@ class Session {
   io::Timer ask_again_{loop_}, check_files_{loop_};
   OwnAlertQueue alerts_{loop_, settings_, [this](const std::string& line) { note(line); }};
   std::optional<EngineFollower> follower_;
+  std::optional<LostGpu> lost_gpu_;
   RunningMember member_;
   io::Signals signals_;
 };

@@ -17,6 +17,7 @@
 #include "cli/up/own_alerts.h"
 #include "cli/up/shared_state.h"
 #include "io/host/proc_files.h"
+#include "io/loop/files.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -65,28 +66,51 @@ void kill_what_is_left() {
 
 class Supervisor {
  public:
-  Supervisor(pid_t guard, io::Descriptor line, std::function<int(pid_t)> session)
-      : guard_(guard), line_(std::move(line)), run_session_(std::move(session)) {}
+  Supervisor(const Settings& settings, pid_t guard, io::Descriptor line,
+             std::function<int(pid_t)> session)
+      : settings_(settings),
+        guard_(guard),
+        line_(std::move(line)),
+        run_session_(std::move(session)) {}
 
   /// `signals` are blocked.
   int run(const sigset_t& signals, Folder& folder) {
     while (guard_ != 0 || session_ != 0) {
       if (session_ == 0 && !exit_code_ && io::Loop::now() >= session_due_) start_session(signals);
-      const timespec second{.tv_sec = 1};
-      const int number = sigtimedwait(&signals, nullptr, &second);
+      const timespec second{.tv_sec = 1}, tenth{.tv_nsec = 100'000'000};
+      const int number = sigtimedwait(&signals, nullptr, exit_code_ ? &tenth : &second);
       if (number < 0 && !exit_code_) folder.renew();
       // A terminal that closes may cause several SIGHUP, and nobody means "at once" by them.
       if (number > 0 && number != SIGCHLD && (number != SIGHUP || !exit_code_)) {
         SharedState::get().set_end(number == SIGHUP ? kTerminalClosed : "");
         if (exit_code_) line_.reset();
+        if (!exit_code_ && settings_.container)
+          begin_grace(core::Duration(std::chrono::milliseconds(settings_.container->grace_ms)));
         stop(0);
       }
+      keep_grace();
       reap();
     }
     return exit_code_.value_or(0);
   }
 
  private:
+  /// Docker kills the container after `grace`. Requests get most of it, and the engine the rest.
+  void begin_grace(core::Duration grace) {
+    constexpr core::Duration kEnginesShareMax = std::chrono::seconds(10);
+    const core::Time now = io::Loop::now();
+    cut_requests_at_ = now + grace - std::min(grace / 2, kEnginesShareMax);
+    kill_engine_at_ = now + grace - grace / 10;
+    std::ignore = io::write_file_atomic(settings_.paths.stopping(), "", kPrivateFile);
+  }
+
+  void keep_grace() {
+    if (io::Loop::now() >= kill_engine_at_) line_.reset();
+    if (io::Loop::now() < cut_requests_at_) return;
+    cut_requests_at_ = core::kNever;
+    if (session_ != 0) kill(session_, SIGTERM);
+  }
+
   void start_session(const sigset_t& signals) {
     session_due_ = io::Loop::now() + std::chrono::seconds(1);
     const pid_t self = getpid();
@@ -129,11 +153,13 @@ class Supervisor {
     }
   }
 
+  const Settings& settings_;
   pid_t guard_;
   pid_t session_ = 0;
   io::Descriptor line_;  // to the engine's parent
   std::function<int(pid_t)> run_session_;
   core::Time session_due_;
+  core::Time cut_requests_at_ = core::kNever, kill_engine_at_ = core::kNever;
   std::optional<int> exit_code_;  // nothing: it is not stopping
 };
 
@@ -170,7 +196,7 @@ Result<int> supervise(const Settings& settings, Folder& folder,
     run_guard(settings, std::move(parents_end));
   }
   parents_end.reset();
-  return Supervisor(guard, std::move(own_end), session).run(signals, folder);
+  return Supervisor(settings, guard, std::move(own_end), session).run(signals, folder);
 }
 
 void set_title(const std::string& title) {

@@ -6,6 +6,7 @@
 #include "cli/commands/service.h"
 #include "cli/setup/named_servers.h"
 #include "cli/up/engine_command.h"
+#include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
 #include "cli/up/install.h"
 #include "cli/up/own_alerts.h"
@@ -134,10 +135,18 @@ Result<int> serve(const Common& common, Options options) {
   if (!options.name.empty() && options == Options{.name = options.name}) {
     FETTLE_TRY(options, load_installed(options.name, trial));
   }
-  FETTLE_TRY(Settings settings, settings_of(options));
+  if (options.prepares_volume) {
+    FETTLE_CHECK(prepare_volume());
+    return 0;
+  }
+  std::optional<setup::ContainerSettings> container;
+  if (options.entrypoint) {
+    FETTLE_TRY(container, enter_container(options));
+  }
+  FETTLE_TRY(Settings settings, settings_of(options, container));
   // A name that has run before may be started by cron or a container.
   const bool is_unattended =
-      settings.is_unit || (!options.name.empty() && read_record(settings.paths));
+      settings.is_unit || container || (!options.name.empty() && read_record(settings.paths));
   if (!is_unattended) FETTLE_CHECK(read_named_files(options, "", settings));
   SharedState::get();
   FETTLE_TRY(const auto folder, Folder::take(settings.paths));

@@ -34,6 +34,8 @@ struct Options {
   std::vector<std::string> drop;  // installed options and variables that are not to be kept
   bool in_place = false;
   bool no_gateway = false;
+  bool entrypoint = false;
+  bool prepares_volume = false;
   std::string folder;  // of an installed command
 
   friend bool operator==(const Options&, const Options&) = default;

@@ -114,6 +114,9 @@ void add_up(CLI::App& app, Chosen& chosen);
 /// That would split a word such as `[1,2]`.
 int take_command_of_up(const CLI::App& app, const std::vector<std::string>& arguments,
                        Chosen& chosen);
+/// After the parse. Null: the command is not for the containers of a project in the current folder.
+std::function<int()> act_in_compose_project(const CLI::App& app, const Chosen& chosen,
+                                            const std::vector<std::string>& arguments);
 /// After the parse: without --socket and --server, a command means the user's `fettle up`.
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen);
 /// False: that socket is not of a `fettle up`.

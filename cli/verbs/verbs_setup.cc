@@ -92,6 +92,10 @@ void add_setup(CLI::App& app, Chosen& chosen) {
           ->expected(0, 1);
   const auto named = std::make_shared<setup::NamedServers>();
   const auto guided = add_guided_options(*verb, *options, *named, *listen);
+  add("--compose-file", "FILE", options->compose_files,
+      "with --in-place: a Compose file, as for `-f`; may be repeated; default: this folder's")
+      ->allow_extra_args(false)
+      ->needs("--in-place");
   const auto compose = std::make_shared<setup::ComposeTarget>();
   compose->version = FETTLE_VERSION;
   add("--compose", "DIR", compose->folder,

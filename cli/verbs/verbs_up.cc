@@ -6,7 +6,9 @@
 
 #include "base/text.h"
 #include "cli/commands/system_fettled.h"
+#include "cli/setup/override/project_commands.h"
 #include "cli/setup/plan.h"
+#include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
 #include "cli/up/sentences.h"
 #include "cli/up/stored.h"
@@ -44,6 +46,13 @@ void add_lasting_options(CLI::App& verb, Chosen& chosen, up::Options& options) {
       "the gateway takes the engine's address; for a script, write {port} and give --listen");
   verb.add_flag("--no-gateway", options.no_gateway, "only watch and restart the command")
       ->excludes("--in-place", "--listen", "--path", "--gateway-memory", "--access-log");
+  verb.add_flag("--entrypoint", options.entrypoint,
+                "as a container's entrypoint; `fettle setup --in-place` writes this for Compose")
+      ->needs("--in-place", "--name")
+      ->excludes("--install");
+  verb.add_flag("--prepare-volume", options.prepares_volume,
+                "only open the container's history volume to its user; setup runs this")
+      ->needs("--entrypoint");
 }
 
 bool is_installed(const up::Paths& paths) {
@@ -215,6 +224,23 @@ int take_command_of_up(const CLI::App& app, const std::vector<std::string>& argu
   if (dashes == arguments.end() || *verb != "up") return static_cast<int>(arguments.size());
   chosen.after_dashes = {dashes + 1, arguments.end()};
   return static_cast<int>(dashes - arguments.begin());
+}
+
+std::function<int()> act_in_compose_project(const CLI::App& app, const Chosen& chosen,
+                                            const std::vector<std::string>& arguments) {
+  // These read no file that the command line names.
+  const setup::Words verbs{"status",  "doctor", "why",      "logs",      "stop", "start",
+                           "restart", "nodes",  "requests", "incidents", "runs", "events",
+                           "audit",   "slo",    "alert",    "silence",   "ack",  "resolve",
+                           "accept",  "freeze", "unfreeze", "maintain",  "token"};
+  const std::string verb = app.get_subcommands().front()->get_name();
+  if (!setup::has(verbs, verb) || app.count("--socket") > 0 || !chosen.common.server.empty())
+    return nullptr;
+  std::string name = chosen.names.empty() ? chosen.logs.name : *chosen.names.front().name;
+  if (!chosen.up_name.empty()) name = chosen.up_name;
+  return setup::act_in_project(
+      {arguments, name,
+       (verb == "status" || verb == "doctor") && chosen.common.format == Format::Table});
 }
 
 void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {

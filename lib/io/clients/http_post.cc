@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "io/loop/handle.h"
 #include "io/loop/timer.h"
+#include "io/net/system_ca.h"
 
 namespace fettle::io {
 
@@ -248,6 +249,7 @@ void HttpPoster::post(PostRequest request, Done done) {
   curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, transfer.request.only_connect ? 1L : 0L);
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
   Multi::set_proxy(transfer);
+  if (access(kCopiedCas, R_OK) == 0) curl_easy_setopt(easy, CURLOPT_CAINFO, kCopiedCas);
   curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
   // Its successor, CURLOPT_PROTOCOLS_STR, is unknown to libcurl before 7.85.
   CURL_IGNORE_DEPRECATION(

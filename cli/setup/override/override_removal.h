@@ -1,0 +1,22 @@
+// Undoes `fettle setup --in-place` in a Compose project. It blocks.
+#pragma once
+
+#include "base/result.h"
+#include "cli/setup/words.h"
+
+namespace fettle::cli::setup {
+
+struct OverrideRemoval {
+  Words removed;  // paths
+  Words notes;    // what is left to the operator, such as the `up -d` that gives the engines back
+};
+
+/// Removes the override and the copy of Fettle from the project in this absolute folder, or with
+/// `dry_run` only lists them. The history stays in its volumes, and no container is touched.
+/// The copy stays while a container mounts it. An empty result: the project does not have Fettle.
+Result<OverrideRemoval> remove_override(const std::string& project, bool dry_run);
+
+/// A container on this host runs a copy of Fettle now.
+bool runs_in_some_container();
+
+}  // namespace fettle::cli::setup

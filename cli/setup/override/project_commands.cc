@@ -1,0 +1,110 @@
+#include "cli/setup/override/project_commands.h"
+
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+
+#include "base/text.h"
+#include "cli/commands/commands.h"
+#include "cli/setup/override/docker_cli.h"
+#include "cli/setup/override/project_folder.h"
+
+namespace fettle::cli::setup {
+namespace {
+
+using ProjectEngines = std::vector<ContainerSettings>;
+
+void tell_changes(const ComposeCall& call, const ProjectEngines& engines) {
+  auto project = resolve_project(call);
+  if (!project) {
+    std::fprintf(stderr, "Fettle cannot check whether the project has changed since setup: %s\n",
+                 project.error().what.c_str());
+    return;
+  }
+  for (ComposeService& service : project->services) {
+    const auto copied = std::ranges::find(engines, service.name, &ContainerSettings::service);
+    if (copied == engines.end() || !inspect_image(service)) continue;
+    for (const std::string& change : changes_since_setup(service, *copied)) {
+      std::fprintf(stderr, "%s Fettle still uses the old one. Run: fettle setup --in-place\n",
+                   change.c_str());
+    }
+  }
+}
+
+/// With this process's input and output. `is_only`: Docker takes its place, and so gets its
+/// signals.
+int run_in_container(const std::string& container, const Words& arguments, bool is_only) {
+  Words words{"docker", "exec"};
+  if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) words.emplace_back("-it");
+  words.insert(words.end(), {container, kProgramInContainer});
+  words.insert(words.end(), arguments.begin(), arguments.end());
+  std::vector<char*> argv;
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  std::fflush(stdout);
+  if (is_only) execvp(argv.front(), argv.data());
+  pid_t child = 0;
+  int status = 0;
+  if (posix_spawnp(&child, argv.front(), nullptr, nullptr, argv.data(), environ) != 0 ||
+      waitpid(child, &status, 0) < 0)
+    return say({Code::Io, "`docker` cannot be run. Check PATH."});
+  return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+int run_at_engines(const ComposeCall& call, const ProjectEngines& engines,
+                   const ProjectCommand& command) {
+  if (command.reports) tell_changes(call, engines);
+  int worst = 0;
+  for (const ContainerSettings& engine : engines) {
+    const auto containers = containers_of(engine, false);
+    if (!containers) return say(containers.error());
+    if (containers->empty()) {
+      worst =
+          std::max(worst, say({Code::Unreachable,
+                               "No container of " + engine.service +
+                                   " runs with Fettle. Start it: " + printable(call.typed(true)) +
+                                   " up -d\nFor its last output: " + printable(call.typed(true)) +
+                                   " logs " + engine.service}));
+    }
+    const bool is_only = engines.size() == 1 && containers->size() == 1;
+    for (const std::string& container : *containers) {
+      if (!is_only) std::fprintf(stderr, "== %s\n", container.c_str());
+      worst = std::max(worst, run_in_container(container, command.arguments, is_only));
+    }
+  }
+  return worst;
+}
+
+}  // namespace
+
+std::function<int()> act_in_project(const ProjectCommand& command) {
+  std::error_code ignored;
+  const std::string folder = std::filesystem::current_path(ignored);
+  const auto overrides = fettles_overrides(folder);
+  if (overrides.empty()) return nullptr;
+  const auto own = ProjectFolder::open(folder);
+  if (!own && own.error().code != Code::NotFound)
+    return [error = own.error()] { return say(error); };
+  const auto call = own ? own->call() : std::nullopt;
+  if (!call) {
+    return [] {
+      return say({Code::Invalid,
+                  "This Compose project has Fettle's override, but was copied or moved. Run: "
+                  "fettle setup --in-place"});
+    };
+  }
+  ProjectEngines all;
+  for (const auto& [file, one] : own->settings()) {
+    if (is_in_override(one, overrides.begin()->second)) all.push_back(one);
+  }
+  const auto engines = engines_meant(all, command.name, command.reports);
+  if (engines && engines->empty()) return nullptr;
+  return [call = *call, engines, command] {
+    return engines ? run_at_engines(call, *engines, command) : say(engines.error());
+  };
+}
+
+}  // namespace fettle::cli::setup

@@ -1,0 +1,109 @@
+#include "cli/up/entrypoint.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+#include <cstdio>
+#include <filesystem>
+
+#include "base/text.h"
+#include "cli/setup/override/container_command.h"
+#include "cli/up/folder.h"
+#include "io/loop/files.h"
+
+namespace fettle::cli::up {
+namespace {
+
+/// Even a read-only container can write there. With `ipc: host` it is the host's, so the name has
+/// the number of this container's mount namespace.
+std::string temporary_history() {
+  struct stat mounts{};
+  stat("/proc/self/ns/mnt", &mounts);
+  return "/dev/shm/fettle-" + std::to_string(mounts.st_ino);
+}
+
+/// Replicas and `docker compose run` share the volume, so each container takes the first folder in
+/// it that no other holds. The lock lasts until this process ends.
+std::string claim_history() {
+  constexpr int kContainersMax = 256;
+  for (int i = 1; i <= kContainersMax; ++i) {
+    std::string folder =
+        setup::kHistoryMount + ("/" + std::to_string(geteuid()) + "-" + std::to_string(i));
+    mkdir(folder.c_str(), S_IRWXU);
+    const int held = open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (held < 0) break;
+    if (flock(held, LOCK_EX | LOCK_NB) == 0) return folder;
+    close(held);
+  }
+  return temporary_history();
+}
+
+[[noreturn]] void run_without_fettle(setup::Words command) {
+  constexpr int kNotExecutable = 126, kNotFound = 127;
+  std::fputs("fettle: This command starts no known engine, so it runs without Fettle.\n", stderr);
+  std::vector<char*> argv;
+  for (std::string& word : command) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  std::signal(SIGPIPE, SIG_DFL);
+  execvp(argv.front(), argv.data());
+  const int code = errno;
+  std::fprintf(stderr,
+               "fettle: cannot run %s: %s. If the image has changed, run `fettle setup --in-place` "
+               "again.\n",
+               printable(command.front()).c_str(), std::strerror(code));
+  std::_Exit(code == ENOENT ? kNotFound : kNotExecutable);
+}
+
+}  // namespace
+
+Result<setup::ContainerSettings> enter_container(Options& options) {
+  constexpr std::size_t kSettingsBytesMax = std::size_t{1} << 20U;
+  const std::string file = setup::kCopyMount + ("/" + setup::settings_file_of(options.name));
+  const auto settings =
+      setup::container_settings_in(io::read_file(file, kSettingsBytesMax).value_or(""));
+  if (!settings) {
+    return fail(Code::Invalid, printable(file) +
+                                   " is missing or damaged. Run `fettle setup --in-place` in the "
+                                   "folder of the Compose project.");
+  }
+  options.after_dashes = settings->command_for(options.after_dashes);
+  if (options.after_dashes.empty()) return fail(Code::Invalid, "The service has no command.");
+  if (!setup::engine_in(options.after_dashes, setup::this_host()))
+    run_without_fettle(options.after_dashes);
+  options.receiver = settings->receiver;
+  options.receiver_kind = settings->receiver_kind;
+  use_state_home(claim_history());
+  return *settings;
+}
+
+Status prepare_volume() {
+  if (chmod(setup::kHistoryMount, ACCESSPERMS | S_ISVTX) == 0) return {};
+  return io::system_error(setup::kHistoryMount);
+}
+
+std::string about_lost_history() {
+  if (state_home() != temporary_history()) return "";
+  return "The history ends with this container, whose user cannot write to a new volume. Run "
+         "`fettle setup --in-place` again, and then restart the container.";
+}
+
+bool find_history_in_container() {
+  std::error_code ignored;
+  const std::string program = std::filesystem::read_symlink("/proc/self/exe", ignored);
+  if (!program.starts_with(setup::kCopyMount + std::string("/"))) return false;
+  setup::Words folders = io::glob(setup::kHistoryMount + std::string("/*"));
+  folders.push_back(temporary_history());
+  for (const std::string& folder : folders) {
+    use_state_home(folder);
+    // The holder in another container has no PID here.
+    const auto runs_here = [](const Paths& paths) { return holder_of(paths) > 0; };
+    if (std::ranges::any_of(paths_of_all_names(), runs_here)) break;
+  }
+  return true;
+}
+
+}  // namespace fettle::cli::up

@@ -1,0 +1,24 @@
+// `fettle up --entrypoint`: the first process of an engine's container, from the copy that
+// `fettle setup --in-place` made (cli/setup/override/). It changes no variable. All calls block.
+#pragma once
+
+#include "cli/setup/override/container_settings.h"
+#include "cli/up/up.h"
+
+namespace fettle::cli::up {
+
+/// Completes `options` from the service's settings, and chooses the folder for the history.
+/// A command that starts no engine, as with `docker compose run SERVICE sh`, replaces this process.
+Result<setup::ContainerSettings> enter_container(Options& options);
+
+/// As root: lets any user of the container keep a history in the volume.
+Status prepare_volume();
+
+/// A warning. Empty: the history is in the volume.
+std::string about_lost_history();
+
+/// For the other commands in such a container: finds the folder that its entrypoint chose.
+/// False: this program is not the copy in a container.
+bool find_history_in_container();
+
+}  // namespace fettle::cli::up
