@@ -73,7 +73,8 @@ std::string with_hidden_command(const std::string& text) {
 
 std::optional<Move> read_move(const std::string& engine, const std::string& listen) {
   std::vector<core::Address> all;
-  for (const std::string& word : split(engine + " " + listen, ", ")) {
+  const Words words = split(engine + " " + listen, ", ");
+  for (const std::string& word : words) {
     const auto address = core::parse_address(word);
     if (!address) return std::nullopt;
     all.push_back(*address);
