@@ -5,8 +5,9 @@ fettle_library(proposal
     compose/compose_plan.cc edit/compose_file.cc edit/connection.cc edit/splice.cc
     override/compose_call.cc override/compose_model.cc override/container_command.cc override/container_settings.cc
     override/override_plan.cc override/relocate.cc
+    adopt/adopted_files.cc adopt/adoption.cc adopt/description.cc adopt/engine_unit.cc adopt/file_rights.cc adopt/own_file.cc
     membership/config_edits.cc membership/model_match.cc
-    unit/drop_in.cc unit/engine_units.cc unit/start_watch.cc unit/unit_plan.cc unit/unit_text.cc
+    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/start_watch.cc unit/unit_plan.cc unit/unit_text.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
@@ -15,6 +16,7 @@ fettle_library(setup
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc
     override/docker_cli.cc override/override_removal.cc override/override_setup.cc override/program_copy.cc
     override/project_commands.cc override/project_folder.cc
+    adopt/adopt.cc adopt/running_up.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
     unit/exec_unit.cc unit/find_units.cc unit/move_units.cc unit/restore_units.cc
   LINKS fettle_proposal fettle_cli)

@@ -43,6 +43,21 @@ core::Address as_numeric(const core::Address& local) {
   return {named ? "127.0.0.1" : local.host, local.port};
 }
 
+/// A new entry comes first, since the host configuration is written last.
+void plan_edits(const Found& found, const spec::edit::Files& before, const spec::edit::Files& after,
+                Plan& plan) {
+  for (std::size_t i = 0; i < after.size(); ++i) {
+    const auto& [path, text] = after[i];
+    if (text == before[i].text) continue;
+    const auto planned = std::ranges::find(plan.files, path, &File::path);
+    if (planned != plan.files.end()) {
+      planned->text = text;
+    } else {
+      plan.files.insert(plan.files.begin(), {path, text, false, found.files.at(path)});
+    }
+  }
+}
+
 }  // namespace
 
 Result<std::string> choose_own_address(const std::vector<Interface>& interfaces,
@@ -122,9 +137,59 @@ void open_nodes_in_files(const Found& found, const std::string& ip, Plan& plan) 
       if (!set) plan.notes.push_back(set.error().what + ".");
     }
   }
-  for (std::size_t i = 0; i < files.size(); ++i) {
-    if (files[i].text == before[i].text) continue;
-    plan.files.push_back({files[i].name, files[i].text, false, found.files.at(files[i].name)});
+  plan_edits(found, before, files, plan);
+}
+
+std::optional<std::string> host_for_cluster(const std::vector<core::Address>& listen,
+                                            const std::string& ip) {
+  for (const core::Address& at : listen) {
+    if (at.host == ip) return ip;
+    if (spec::is_wildcard(at.host)) return ip.contains(':') ? "::" : "0.0.0.0";
+  }
+  return std::nullopt;
+}
+
+void set_address_of_unit(const Found& found, const std::string& unit, const core::Address& address,
+                         Plan& plan) {
+  const spec::edit::Files before = planned_spec_files(found, plan);
+  spec::edit::Files files = before;
+  for (const core::ServiceSpec& service : services_of(before)) {
+    for (const core::NodeSpec& node : service.nodes) {
+      if (node.unit != unit || !means_this_host(node.address.host)) continue;
+      const Status set = spec::edit::set_key(files, {"services", service.name, "nodes", node.name},
+                                             "address", scalar(to_string(address)));
+      if (!set) plan.notes.push_back(set.error().what + ".");
+    }
+  }
+  plan_edits(found, before, files, plan);
+}
+
+void check_cluster_has_engines(const Found& found, Plan& plan) {
+  if (!plan.founds_group || !plan.obstacle.empty() || !plan.services.empty() ||
+      !services_of(planned_spec_files(found, plan)).empty())
+    return;
+  Words engines;
+  for (const Listener& one : found.listeners) {
+    if (names_engine(one.command) && !is_proxy(one.command))
+      engines.push_back(to_string(one.address));
+  }
+  for (const Container& one : found.containers) {
+    if (names_engine(joined(one.command, " "))) engines.push_back("the container " + one.name);
+  }
+  const std::string empty = "The cluster would be empty, although an engine runs on this host";
+  if (found.has_up) {
+    plan.obstacle = empty +
+                    " under `fettle up`. While that serves, `fettle setup --invite NAME` takes it "
+                    "over. Add --replace if this host is set up.";
+  } else if (found.has_up_in_container) {
+    plan.obstacle = empty +
+                    ", with `fettle up` as its container's entrypoint. Setup cannot take that "
+                    "over. In the folder of its Compose project, run `fettle uninstall` and "
+                    "`docker compose up -d`. Then run this command again.";
+  } else if (!engines.empty()) {
+    plan.obstacle = empty + " (" + few(engines) +
+                    "). Name it with --node HOST:PORT, or run it as a systemd unit, so that Fettle "
+                    "can restart it. For a voter without engines, stop it first.";
   }
 }
 

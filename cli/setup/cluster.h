@@ -32,6 +32,18 @@ void open_nodes(const Found& found, const std::string& ip, Plan& plan);
 /// The same for the spec files that exist. Adds those that change to the plan.
 void open_nodes_in_files(const Found& found, const std::string& ip, Plan& plan);
 
+/// The host on which an engine may listen for members that reach this one at `ip`, if its clients
+/// reach it at `listen`. Absent: that would open it further than it is.
+std::optional<std::string> host_for_cluster(const std::vector<core::Address>& listen,
+                                            const std::string& ip);
+
+/// In the planned spec files, for the node on loopback that has this unit.
+void set_address_of_unit(const Found& found, const std::string& unit, const core::Address& address,
+                         Plan& plan);
+
+/// Sets the obstacle if a new cluster would have no service, although an engine runs on this host.
+void check_cluster_has_engines(const Found& found, Plan& plan);
+
 /// Names the nodes that other members would not reach: in a note, or with --invite as the obstacle.
 void check_nodes_are_open(const Found& found, const Options& options, Plan& plan);
 

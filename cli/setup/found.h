@@ -28,6 +28,10 @@ inline constexpr const char* kGatewayUnit = "fettle-gateway.service";
 inline constexpr const char* kHaproxyPath = "/etc/haproxy/haproxy.cfg";
 inline constexpr const char* kHaproxyBesidePath = "/etc/haproxy/fettle.cfg";
 
+/// Ends the note on an engine that a `fettle up` guards.
+inline constexpr const char* kLeftToUp =
+    " is left to the `fettle up` that runs it. A first `fettle setup --invite NAME` takes it over.";
+
 /// docs/reference/commands.md explains each option.
 struct Options {
   bool yes = false;
@@ -111,7 +115,9 @@ struct Found {
   Containers containers;
   std::vector<Listener> listeners;
   std::string container_socket;  // for the member file; empty: the default finds the same
-  EngineUnits units;             // only with `in_place` or `recommends`
+  EngineUnits units;             // only with `in_place`, `recommends` or an adoption
+  bool has_up = false;           // a `fettle up` has an engine, also a stopped one
+  bool has_up_in_container = false;
 };
 
 /// The first port from 8080 that is not in use.

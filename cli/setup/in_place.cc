@@ -293,6 +293,7 @@ InPlace fill_placeholders(const Words& command,
 
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) {
   InPlace plan = fill_placeholders(wish.command, host.environment, wish.free_port);
+  plan.engine.host = wish.engine_host;
   plan.warnings.emplace_back(
       "The engine now sees every connection come from 127.0.0.1, so its checks by a client's "
       "address no longer work. X-Forwarded-For has that address.");

@@ -33,6 +33,7 @@ struct InPlaceWish {
   std::uint16_t free_port = 0;          // for the engine
   std::optional<core::Address> listen;  // `--listen`, if it was given: it names the former address
   spec::Engines engines = spec::builtin_engines();  // their profiles say how each one is moved
+  std::string engine_host = "127.0.0.1";  // in a cluster, other hosts must reach the engine
 };
 
 /// What a plan needs to know of the host. Each function returns nothing if it fails.

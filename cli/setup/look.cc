@@ -294,6 +294,16 @@ bool is_further_server(const Listener& listener, const Visited& visited, const F
   });
 }
 
+bool is_of_installed_up(const Listener& listener) { return listener.unit.contains("/fettle-up-"); }
+
+void find_ups(Found& found) {
+  found.has_up = std::ranges::any_of(found.listeners, is_of_installed_up);
+  for (const pid_t pid : io::all_processes()) {
+    if (is_engine_parent(pid))
+      (is_in_container(pid) ? found.has_up_in_container : found.has_up) = true;
+  }
+}
+
 Status look_at_servers(const Options& options, const std::vector<Listener>& listeners,
                        Found& found) {
   Servers servers;
@@ -327,6 +337,8 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
       continue;
     const auto container = std::ranges::find(found.containers, listener->container, &Container::id);
     if (container != found.containers.end() && container->is_swapped) continue;
+    if (runs_under_up(*listener)) found.notes.push_back(to_string(at) + kLeftToUp);
+    if (runs_under_up(*listener) || is_of_installed_up(*listener)) continue;
     // Any user can listen, and could then page people.
     const bool is_of_system = core::is_unit(listener->unit);
     if (options.yes && !is_of_system && listener->container.empty()) {
@@ -421,6 +433,8 @@ Result<Found> look(const Options& options) {
   const ProcessTable processes = read_processes();
   find_containers(options, processes, found);
   found.listeners = find_listeners(found.containers, processes);
+  find_ups(found);
+  if (is_set_up && options.in_place) found.units = read_moved_units();
   if (is_set_up) return found;
   for (const Listener& listener : found.listeners) {
     if (listener.unit != kGatewayUnit) found.ports.insert(listener.address.port);

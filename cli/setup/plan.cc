@@ -6,6 +6,7 @@
 #include "cli/setup/gateway.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/restart_advice.h"
+#include "cli/setup/unit/open_moves.h"
 #include "cli/setup/unit/unit_plan.h"
 #include "cli/setup/yaml.h"
 #include "core/model/container_name.h"
@@ -250,8 +251,10 @@ Result<Plan> plan_services(const Found& found, Options& options, const OldMember
   return plan;
 }
 
-Result<Plan> propose(const Found& found, Options options, const OldMember& old) {
+Result<Plan> propose(const Found& found, Options options, const OldMember& old,
+                     const std::vector<Service>& adopted) {
   FETTLE_TRY(Plan plan, plan_services(found, options, old));
+  plan.services.insert(plan.services.end(), adopted.begin(), adopted.end());
   plan.observes = options.observe && !plan.services.empty();
   if (plan.observes) {
     plan.notes.emplace_back(
@@ -362,7 +365,8 @@ bool only_founds_group(const Found& found, const Options& options) {
   return found.files.contains(kMemberPath) && !options.cluster.empty() && !options.replace;
 }
 
-Result<Plan> make_plan(const Found& found, const Options& options) {
+Result<Plan> make_plan(const Found& found, const Options& options,
+                       const std::vector<Service>& adopted) {
   OldMember old;
   if (found.files.contains(kMemberPath)) {
     const std::string help = "The host configuration is not valid. Correct it, or move it away.";
@@ -373,7 +377,7 @@ Result<Plan> make_plan(const Found& found, const Options& options) {
                                     ", and its data depend on that. Leave --name out.");
   }
   auto plan = old && only_founds_group(found, options) ? extend(found, options, *old)
-                                                       : propose(found, options, old);
+                                                       : propose(found, options, old, adopted);
   if (!plan || (!plan->founds_group && options.invite.empty())) return plan;
   if (plan->member.name == options.invite) {
     return fail(Code::Invalid, "--invite " + options.invite + " is this host. Name the other one.");
@@ -381,6 +385,8 @@ Result<Plan> make_plan(const Found& found, const Options& options) {
   if (plan->member.name == "ca") {
     return fail(Code::Invalid, "'ca' is the name of the CA's files. Choose another with --name.");
   }
+  if (!options.invite.empty()) open_moves(found, options.address, *plan);
+  check_cluster_has_engines(found, *plan);
   check_nodes_are_open(found, options, *plan);
   return plan;
 }

@@ -54,6 +54,8 @@ Status check_options(const Options& options);
 /// True if the host is set up, and only becomes a group. Then the plan needs only `found.files`.
 bool only_founds_group(const Found& found, const Options& options);
 
-Result<Plan> make_plan(const Found& found, const Options& options);
+/// `adopted`: further services, which are complete (adopt/adoption.h).
+Result<Plan> make_plan(const Found& found, const Options& options,
+                       const std::vector<Service>& adopted = {});
 
 }  // namespace fettle::cli::setup

@@ -62,9 +62,17 @@ std::optional<BareProcess> read_bare_process(const Listener& listener) {
   return bare;
 }
 
+bool is_engine_parent(int pid) { return io::short_name_of(pid) == "engine-parent"; }
+
+bool is_in_container(int pid) {
+  struct stat other{}, own{};
+  return stat(("/proc/" + std::to_string(pid) + "/ns/pid").c_str(), &other) == 0 &&
+         stat("/proc/self/ns/pid", &own) == 0 && other.st_ino != own.st_ino;
+}
+
 bool runs_under_up(const Listener& listener) {
   return std::ranges::any_of(listener.ancestors, [](const std::string& pid) {
-    return io::short_name_of(pid_of("/proc/" + pid)) == "engine-parent";
+    return is_engine_parent(pid_of("/proc/" + pid));
   });
 }
 

@@ -17,6 +17,10 @@ bool lingers(const std::string& user);
 
 /// Nothing: its process cannot be read.
 std::optional<BareProcess> read_bare_process(const Listener& listener);
+/// The process below which a `fettle up` runs its engine.
+bool is_engine_parent(int pid);
+/// Its processes are numbered apart from this one's. False if that cannot be read.
+bool is_in_container(int pid);
 /// A `fettle up` restarts it already.
 bool runs_under_up(const Listener& listener);
 

@@ -98,6 +98,7 @@ File without_command(const File& drop_in) {
 std::vector<File> all_files(const Plan& plan) {
   std::vector<File> files;
   for (const UnitMove& one : plan.moves) {
+    if (one.drop_in.path.empty()) continue;
     files.push_back(one.drop_in);
     if (one.drop_in.secret) files.back() = without_command(one.drop_in);
   }
@@ -248,6 +249,7 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
 
 void print_next_steps(const Plan& plan, bool invites) {
   for (const UnitMove& one : plan.moves) {
+    if (one.drop_in.path.empty()) continue;
     std::printf("%s serves at %s, through the gateway. To undo that: fettle uninstall\n",
                 one.unit.c_str(), addresses_text(one.move.listen).c_str());
   }

@@ -7,20 +7,6 @@
 namespace fettle::cli::setup {
 namespace {
 
-Words without_keys(Words arguments) {
-  bool hides = false;  // vLLM takes several keys after one flag
-  for (std::string& word : arguments) {
-    if (!word.starts_with('-')) {
-      if (hides) word = "SECRET";
-      continue;
-    }
-    const std::string flag = word.substr(0, word.find('='));
-    hides = flag.ends_with("key") || flag.ends_with("token") || flag == "-hft";
-    if (hides && flag != word) word = flag + "=SECRET";
-  }
-  return arguments;
-}
-
 /// In a unit's file, `%` begins a specifier.
 std::string unit_text(const std::string& text) {
   std::string escaped;
@@ -50,6 +36,20 @@ void advise_on_process(const std::string& node, const BareProcess& process,
 }
 
 }  // namespace
+
+Words without_keys(Words arguments) {
+  bool hides = false;  // vLLM takes several keys after one flag
+  for (std::string& word : arguments) {
+    if (!word.starts_with('-')) {
+      if (hides) word = "SECRET";
+      continue;
+    }
+    const std::string flag = word.substr(0, word.find('='));
+    hides = flag.ends_with("key") || flag.ends_with("token") || flag == "-hft";
+    if (hides && flag != word) word = flag + "=SECRET";
+  }
+  return arguments;
+}
 
 std::string auto_removal_warning(const std::string& container) {
   return "WARNING: the container " + container +

@@ -7,6 +7,9 @@
 
 namespace fettle::cli::setup {
 
+/// A command for showing, with `SECRET` for the value of each key or token.
+Words without_keys(Words arguments);
+
 /// For a process that neither a unit nor a container runs: the `fettle up --` line, and a unit. For
 /// a user's unit: lingering, if that is off. The value of a key or token is not shown.
 std::vector<Change> restart_advice(const std::vector<Service>& services);

@@ -36,6 +36,7 @@ struct Service {
   Words paths;             // that it passes beside the usual ones
   bool has_key = false;    // setup was given the servers' API key
   std::string own_secret;  // the name of the secret with the key from its unit; empty: none
+  bool sleeps = false;     // its servers unload their model when idle
 
   std::string drill() const { return name + "-kill"; }
   std::string hang_drill() const { return name + "-hang"; }

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "cli/commands/service.h"
+#include "cli/setup/adopt/adopt.h"
 #include "cli/setup/cluster.h"
 #include "cli/setup/compose/compose_setup.h"
 #include "cli/setup/gateway.h"
@@ -70,7 +71,8 @@ Status keep_in_place(Options& options) {
   return {};
 }
 
-Status carry_out(Common common, const Options& options, const Plan& plan, Words& written) {
+Status carry_out(Common common, const Options& options, const Plan& plan,
+                 Predecessors& predecessors, Words& written) {
   if (!plan.obstacle.empty()) return fail(Code::Conflict, "Nothing was written. " + plan.obstacle);
   common.socket = plan.member.listen_socket;
   Client client({.socket = common.socket});
@@ -87,10 +89,10 @@ Status carry_out(Common common, const Options& options, const Plan& plan, Words&
     const std::string what = plan.connection ? "Make these changes"
                              : restarts      ? "Write these files, restart the engine,"
                                              : "Write these files";
-    const std::string flags = plan.connection                ? "--yes --edit"
-                              : !plan.moves.empty()          ? "--yes --in-place"
-                              : proposed && !options.gateway ? "--yes --gateway"
-                                                             : "--yes";
+    const std::string flags = plan.connection                                 ? "--yes --edit"
+                              : !plan.moves.empty() && options.invite.empty() ? "--yes --in-place"
+                              : proposed && !options.gateway                  ? "--yes --gateway"
+                                                                              : "--yes";
     FETTLE_CHECK(ask_operator(common, what + " and start fettled?", flags));
   }
   if (plan.moves.empty()) {
@@ -98,7 +100,7 @@ Status carry_out(Common common, const Options& options, const Plan& plan, Words&
     if (gateway) FETTLE_CHECK(start_gateway());
     FETTLE_CHECK(start_service(common));
   } else {
-    FETTLE_CHECK(move_units(common, options, plan, written));
+    FETTLE_CHECK(move_units(common, options, plan, predecessors, written));
   }
   Words answering;
   for (const Service& service : plan.services) {
@@ -125,8 +127,9 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
   }
   if (!compose.folder.empty()) return set_up_compose(common, options, compose);
   FETTLE_CHECK(keep_in_place(options));
-  FETTLE_TRY(const Found found, look(options));
-  FETTLE_TRY(Plan plan, make_plan(found, options));
+  Found found;
+  adopt::Adopter adopter;
+  FETTLE_TRY(Plan plan, adopter.propose(options, found));
   if (plan.founds_group) FETTLE_CHECK(add_certificates(plan));
   check_data(plan);
   if (plan.spec && plan.obstacle.empty()) {
@@ -140,8 +143,9 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
     std::fflush(stdout);
   }
   Words written;
-  Status done = options.dry_run ? Status{} : carry_out(common, options, plan, written);
+  Status done = options.dry_run ? Status{} : carry_out(common, options, plan, adopter, written);
   const bool ready = done && !options.dry_run;
+  const Words history = ready ? adopter.finish() : Words{};
   Invitation invitation;
   if (ready && !options.invite.empty()) {
     const auto made = invite_host(common, options, plan.member.listen_socket);
@@ -151,6 +155,7 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
   if (common.format != Format::Table) {
     ordered_json document = document_of(found, plan, deaths);
     document["written"] = written;
+    document["history"] = history;
     document["ready"] = ready;
     document["join"] = invitation.join;
     if (!invitation.agent.empty())
@@ -160,6 +165,7 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
   }
   for (const std::string& path : written) std::printf("wrote %s\n", path.c_str());
   if (options.dry_run) std::printf("Dry run: nothing was written. %s\n", plan.obstacle.c_str());
+  for (const std::string& line : history) std::puts(line.c_str());
   if (ready) print_next_steps(plan, !options.invite.empty());
   if (!invitation.join.empty()) print_invitation(options, invitation);
   return done;

@@ -56,14 +56,20 @@ Status make_folders_for(const std::string& path) {
   return {};
 }
 
+/// A file that exists never becomes more readable, since its owner may have put a secret there.
+mode_t mode_of(const File& file) {
+  if (file.secret) return kSecretMode;
+  struct stat old{};
+  return stat(file.path.c_str(), &old) == 0 ? old.st_mode & kPublicMode : kPublicMode;
+}
+
 Status write_one(const File& file, Words& written) {
   FETTLE_CHECK(make_folders_for(file.path));
   if (file.before) {
     FETTLE_TRY(const std::string copy, keep_copy(file.path, *file.before));
     written.push_back(copy);
   }
-  FETTLE_CHECK(
-      io::write_file_atomic(file.path, file.text, file.secret ? kSecretMode : kPublicMode));
+  FETTLE_CHECK(io::write_file_atomic(file.path, file.text, mode_of(file)));
   written.push_back(file.path);
   return {};
 }
@@ -194,7 +200,7 @@ Status put_file(const File& file, const std::optional<std::string>& text) {
     return {};
   }
   if (mkdir(folder.c_str(), kFolderMode) == 0) chmod(folder.c_str(), kFolderMode);  // any umask
-  return io::write_file_atomic(file.path, *text, file.secret ? kSecretMode : kPublicMode);
+  return io::write_file_atomic(file.path, *text, mode_of(file));
 }
 
 Status write_plan(const Plan& plan, const Options& options, Words& written) {

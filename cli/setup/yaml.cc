@@ -98,6 +98,7 @@ spec::edit::NewService describe(const std::string& member, const Service& servic
                                .key_secret = service.has_key ? "api_key" : service.own_secret,
                                .model_may_change = service.in_place || is.model.empty(),
                                .is_only_found = true};
+  found.servers.sleeps = service.sleeps;
   if (service.discover.empty()) found.nodes = describe_nodes(member, service);
   if (is.tls) found.tls = describe_tls(service.name, *is.tls);
   if (service.listen) {

@@ -24,14 +24,6 @@
 namespace fettle::cli::up {
 namespace {
 
-Result<std::string> user_systemctl(setup::Words words) {
-  const char* folder = std::getenv("XDG_RUNTIME_DIR");  // `su` and `sudo` do not set it
-  words.insert(words.begin(), {"systemctl", "--user"});
-  return run_system_program(
-      words, {"XDG_RUNTIME_DIR=" +
-              (folder != nullptr ? folder : "/run/user/" + std::to_string(geteuid()))});
-}
-
 std::string unit_file(const std::string& name) {
   return user_folder("XDG_CONFIG_HOME", ".config") + "/systemd/user/" + unit_of_name(name);
 }
@@ -295,6 +287,14 @@ Status repeat_install(const Changes& changes, const Settings& settings) {
 }
 
 }  // namespace
+
+Result<std::string> user_systemctl(setup::Words words) {
+  const char* folder = std::getenv("XDG_RUNTIME_DIR");  // `su` and `sudo` do not set it
+  words.insert(words.begin(), {"systemctl", "--user"});
+  return run_system_program(
+      words, {"XDG_RUNTIME_DIR=" +
+              (folder != nullptr ? folder : "/run/user/" + std::to_string(geteuid()))});
+}
 
 Status install(const Options& given) {
   FETTLE_TRY(const Paths paths, paths_of_name(given.name));

@@ -9,6 +9,9 @@
 
 namespace fettle::cli::up {
 
+/// Runs `systemctl --user` with these words, and returns its output. It blocks.
+Result<std::string> user_systemctl(setup::Words words);
+
 /// Writes, enables and starts the unit, and prints how to undo that. If the name is installed
 /// already, it prints what differs, and tries that (changes.h). It blocks.
 Status install(const Options& given);

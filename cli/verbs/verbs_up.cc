@@ -10,6 +10,7 @@
 #include "cli/setup/plan.h"
 #include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
+#include "cli/up/hand_over.h"
 #include "cli/up/sentences.h"
 #include "cli/up/stored.h"
 #include "cli/up/up.h"
@@ -206,11 +207,16 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->type_name("FILE");
   verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
   add_lasting_options(*verb, chosen, *options);
+  verb->add_option("--hand-over", chosen.id)->group("");  // only `fettle setup` passes it
   verb->callback([&chosen, options, verb] {
     options->name = chosen.up_name;
     options->listen_is_given = verb->count("--listen") > 0;
     options->after_dashes = chosen.after_dashes;
-    chosen.act = [&chosen, options]() -> int { up::run(chosen.common, *options); };
+    chosen.act = [&chosen, options]() -> int {
+      if (chosen.id.empty()) up::run(chosen.common, *options);
+      const Status done = up::hand_over(options->name, chosen.id);
+      return done ? 0 : say(done.error());
+    };
   });
 }
 
@@ -268,7 +274,10 @@ void prefer_member_of_up(const CLI::App& app, Chosen& chosen) {
   if (members->empty()) return;
   const std::string system = chosen.common.socket;
   chosen.common.server.clear();
-  if (members->size() == 1) {
+  if (app.got_subcommand("member") && app.get_subcommand("member")->got_subcommand("invite")) {
+    const Error advice{Code::Conflict, up::how_to_invite(members->front(), chosen.token.name)};
+    chosen.act = [advice] { return say(advice); };
+  } else if (members->size() == 1) {
     chosen.common.socket = members->front().socket();
   } else {
     chosen.act = [&chosen, all = *members, status = shows_all ? chosen.act : nullptr] {

@@ -30,6 +30,7 @@ struct UnitMove {
   Move move;
   File drop_in;
   bool restarts = false;
+  bool is_new = false;  // the plan creates the unit; `drop_in` has no path if it needs none
 
   bool changes() const { return restarts || drop_in.changes(); }
 };

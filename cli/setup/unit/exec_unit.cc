@@ -58,6 +58,7 @@ int exec_unit(const Words& arguments) {
   if (!owners) log_for_unit("Starting the drop-in's copy of the command: " + owners.error().what);
   InPlaceWish wish{owners.value_or(Words(arguments.begin() + 3, arguments.end())),
                    move->engine.port};
+  wish.engine_host = move->engine.host;
   const auto stated = plan_unit_command(wish, host);
   if (stated && stated->listen != move->listen && stated->listen.front() != move->engine) {
     log_for_unit("The unit names " + addresses_text(stated->listen) +

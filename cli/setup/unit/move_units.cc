@@ -13,6 +13,7 @@
 #include "cli/setup/write.h"
 #include "io/loop/files.h"
 #include "io/loop/timer.h"
+#include "spec/founding.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -71,11 +72,24 @@ Status await_unit(const UnitMove& one, const std::string& invocation, const Opti
   }
 }
 
+Status await_predecessors(const std::function<bool()>& is_done) {
+  constexpr core::Duration kEndsWithin = std::chrono::minutes(3);
+  for (const core::Time latest = io::Loop::now() + kEndsWithin; !is_done();) {
+    if (io::Loop::now() >= latest)
+      return fail(Code::Timeout,
+                  "The old engine still runs after " + core::to_string(kEndsWithin) + ".");
+    FETTLE_CHECK(pause_unless_interrupted());
+  }
+  return {};
+}
+
 /// One attempt, and what is needed to take it back.
 class Relocation {
  public:
-  explicit Relocation(const Plan& plan)
-      : plan_(plan), had_data_(access((plan.member.data_dir + "/group.db").c_str(), F_OK) == 0) {
+  Relocation(const Plan& plan, Predecessors& predecessors)
+      : plan_(plan),
+        predecessors_(predecessors),
+        had_data_(access((plan.member.data_dir + "/group.db").c_str(), F_OK) == 0) {
     for (const char* service : {"fettled.service", kGatewayUnit})
       services_[service] = show_unit(service, "ActiveState,UnitFileState");
   }
@@ -93,11 +107,21 @@ class Relocation {
     FETTLE_CHECK(systemctl({"stop", "fettled"}));  // it would take the restarts for faults
     FETTLE_CHECK(start_gateway());
     for (const UnitMove& one : plan_.moves) {
-      if (!one.restarts) continue;
+      if (!one.restarts || one.is_new) continue;
       std::string& invocation = restarted_[one.unit];
       FETTLE_TRY(invocation, restart_unit(one.unit));
     }
+    // The gateway takes over while the old engines finish their requests, and then free their GPUs.
+    FETTLE_CHECK(predecessors_.stop());
+    FETTLE_CHECK(await_predecessors([&] { return predecessors_.have_left_addresses(); }));
     FETTLE_CHECK(start_service(common));
+    FETTLE_CHECK(await_predecessors([&] { return predecessors_.have_ended(); }));
+    for (const UnitMove& one : plan_.moves) {
+      if (!one.is_new) continue;
+      std::string& invocation = restarted_[one.unit];
+      FETTLE_CHECK(systemctl({"--no-reload", "enable", "--", one.unit}));
+      FETTLE_TRY(invocation, restart_unit(one.unit));
+    }
     for (const UnitMove& one : plan_.moves) {
       if (one.restarts) FETTLE_CHECK(await_unit(one, restarted_.at(one.unit), options));
     }
@@ -112,6 +136,11 @@ class Relocation {
     };
     step(systemctl({"stop", "fettled"}));
     step(systemctl({"stop", kGatewayUnit}));
+    for (const UnitMove& one : plan_.moves) {
+      if (!one.is_new || restarted_.erase(one.unit) == 0) continue;
+      step(systemctl({"disable", "--now", "--", one.unit}));
+    }
+    step(predecessors_.resume());
     std::vector<File> files = plan_.files;
     for (const UnitMove& one : plan_.moves) files.push_back(one.drop_in);
     for (const File& file : files) {
@@ -136,10 +165,12 @@ class Relocation {
     Words paths = io::glob("/var/lib/fettle-gateway/*");
     for (const std::string& path : had_data_ ? Words{} : io::glob(plan_.member.data_dir + "/*.db*"))
       paths.push_back(path);
+    if (!had_data_) paths.push_back(spec::founding_mark(plan_.member));
     for (const std::string& path : paths) unlink(path.c_str());
   }
 
   const Plan& plan_;
+  Predecessors& predecessors_;
   bool had_data_;
   std::map<std::string, Variables> services_;     // Fettle's own, as they were
   std::map<std::string, std::string> restarted_;  // the ID of each unit's new start
@@ -147,9 +178,10 @@ class Relocation {
 
 }  // namespace
 
-Status move_units(const Common& common, const Options& options, const Plan& plan, Words& written) {
+Status move_units(const Common& common, const Options& options, const Plan& plan,
+                  Predecessors& predecessors, Words& written) {
   for (const int signal : kInterruptions) std::signal(signal, [](int) { move_interrupted = 1; });
-  Relocation relocation(plan);
+  Relocation relocation(plan, predecessors);
   Status done = relocation.run(common, options, written);
   if (!done) {
     const Words errors = relocation.take_back(written);

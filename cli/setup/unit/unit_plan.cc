@@ -7,14 +7,6 @@
 namespace fettle::cli::setup {
 namespace {
 
-/// It resembles the former port, and lies below those of outgoing connections.
-std::uint16_t port_for_engine(std::uint16_t former, const std::set<std::uint16_t>& used) {
-  constexpr int kFirst = 20000, kCount = 10000;
-  auto port = static_cast<std::uint16_t>(kFirst + (former % kCount));
-  while (port < UINT16_MAX && used.contains(port)) ++port;
-  return port;
-}
-
 /// Empty: a system unit runs the service's only node.
 std::string why_no_unit(const Found& found, const Service& service) {
   const Node& node = service.nodes.front();
@@ -101,6 +93,13 @@ Found with_units_keys(Found found) {
       asked.identity = unit->second.with_key;
   }
   return found;
+}
+
+std::uint16_t port_for_engine(std::uint16_t former, const std::set<std::uint16_t>& used) {
+  constexpr int kFirst = 20000, kCount = 10000;
+  auto port = static_cast<std::uint16_t>(kFirst + (former % kCount));
+  while (port < UINT16_MAX && used.contains(port)) ++port;
+  return port;
 }
 
 void take_addresses(const Found& found, Plan& plan) {

@@ -32,6 +32,7 @@ const Value* child_at(const Value& parent, const std::string& step) {
   if (const auto* entry = entry_at(parent, step)) return &entry->value;
   for (const Value& item : parent.list) {
     const auto* name = entry_at(item, "name");
+    if (name == nullptr) name = entry_at(item, "id");  // of a playbook's step
     if (name != nullptr && name->value.text == step) return &item;
   }
   return nullptr;
