@@ -34,6 +34,7 @@ namespace {
 using core::Outcome;
 
 constexpr core::Duration kPortAcceptsWithin = std::chrono::seconds(1);
+constexpr core::Duration kFirstSampleWithin = std::chrono::seconds(5);
 constexpr core::Duration kProcHangsAfter = std::chrono::seconds(30);
 /// The processes are sampled each second, however long the interval of this probe is.
 constexpr std::size_t kSamplesMax = 600;
@@ -270,6 +271,10 @@ class ProcessProbe final : public Probe {
     Look look = of_processes();
     look.host.stop = stop_sign();
     look.host.life = life();
+    // Without its process, the cluster could take this start for the one before fettled began.
+    if (look.host.stop == core::StopSign::Starting && look.host.life == 0 &&
+        io::Loop::now() - made_at_ < kFirstSampleWithin)
+      look.host.stop = core::StopSign::Awaited;
     look.host.start = starts_.report(*processes_);
     if (!host_boot_id().empty()) look.host.start.boot = stable_hash(host_boot_id());
     return look;

@@ -90,14 +90,24 @@ std::vector<spec::edit::NewNode> describe_nodes(const std::string& member, const
   return nodes;
 }
 
-spec::edit::NewService describe(const std::string& member, const Service& service) {
+/// Replicas must serve the same model, and a shared listener tells its services apart by theirs.
+bool model_may_change(const Service& service, const Plan& plan) {
+  const bool is_alone = service.nodes.size() == 1 && service.discover.empty();
+  const bool shares_listener =
+      service.listen && std::ranges::count(plan.services, service.listen, &Service::listen) > 1;
+  return (is_alone && !shares_listener) || service.identity.model.empty();
+}
+
+spec::edit::NewService describe(const std::string& member, const Service& service,
+                                const Plan& plan) {
   const Identity& is = service.identity;
-  spec::edit::NewService found{.name = service.name,
-                               .servers = traits_of(service.nodes),
-                               .evidence = is.evidence,
-                               .key_secret = service.has_key ? "api_key" : service.own_secret,
-                               .model_may_change = service.in_place || is.model.empty(),
-                               .is_only_found = true};
+  spec::edit::NewService found{
+      .name = service.name,
+      .servers = traits_of(service.nodes),
+      .evidence = is.evidence,
+      .key_secret = service.has_key ? "api_key" : service.own_secret,
+      .model_may_change = service.in_place || model_may_change(service, plan),
+      .is_only_found = true};
   found.servers.sleeps = service.sleeps;
   if (service.discover.empty()) found.nodes = describe_nodes(member, service);
   if (is.tls) found.tls = describe_tls(service.name, *is.tls);
@@ -148,7 +158,7 @@ std::string mode_yaml(const Plan& plan) {
 
 std::string service_yaml(const std::string& member, const Service& service, const Plan& plan) {
   const auto [balancer, pool] = pool_of(plan.balancers, service.name);
-  Entry item = spec::edit::build_service(describe(member, service));
+  Entry item = spec::edit::build_service(describe(member, service, plan));
   item.why = service.backends.empty()
                  ? "Servers with the same engine and model."
                  : "The servers of HAProxy's backend " + few(service.backends) + ".";

@@ -50,7 +50,8 @@ TEST(SetupMutation, EveryProposalIsValidAndKeepsTheModelsName) {
     if (!plan && plan.error().code == Code::NotFound) continue;
     ASSERT_TRUE(plan) << seed << ": " << plan.error().what;
     ASSERT_EQ(plan->obstacle, "") << seed;
-    ASSERT_EQ(plan->spec->services.at(0).model.id, model) << seed;
+    const core::ServiceSpec& service = plan->spec->services.at(0);
+    ASSERT_EQ(service.model.id, service.nodes.size() == 1 ? "" : model) << seed;
     ++proposed;
   }
   EXPECT_GT(proposed, kSeeds / 2);

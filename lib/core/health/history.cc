@@ -9,6 +9,7 @@
 #include "core/health/gateway_traffic.h"
 #include "core/health/incidents.h"
 #include "core/health/outage_reports.h"
+#include "core/health/outages.h"
 #include "core/health/verdicts.h"
 
 namespace fettle::core {
@@ -93,6 +94,7 @@ Duration failed_ago(const State& state, const NodeState& node) {
     }
     return state.now - node.verdict_at + std::chrono::milliseconds(seen_after);
   }
+  if (is_owners_gap(state, node.service)) return state.now - node.verdict_at;
   if (node.admin != Admin::InService) {
     return std::chrono::milliseconds(state.wall.ms - node.admin_since.ms);
   }
@@ -181,7 +183,8 @@ void note_serving(Applying& ap, const std::string& service) {
   History& history = history_of(ap.state, service);
   const Incident* outage = open_outage(ap.state, service);
   const std::optional<Time> no_gateway = gateways_down_since(ap.state, *ap.service(service));
-  const bool down = no_gateway || (outage != nullptr && outage->verdict == Verdict::Down);
+  const bool down = no_gateway || (outage != nullptr && outage->verdict == Verdict::Down) ||
+                    is_owners_gap(ap.state, service);
   const bool was_down = history.down_since.has_value();
   if (down == was_down && no_gateway.has_value() == history.gateway_down) return;
   const bool may_have_lapsed = !down && !history.gateway_down;

@@ -260,6 +260,14 @@ Incident& begin_outage(Applying& ap, const std::string& service, const std::stri
   return incident;
 }
 
+/// An only node may have been down since its owner stopped it. The alert's grace counts from then.
+void date_from_owners_gap(const State& state, Incident& outage) {
+  const std::vector<NodeSpec>& nodes = find_service(state.spec, outage.service)->nodes;
+  if (state.level < kGateOrdinaryStarts || nodes.size() != 1) return;
+  const NodeState& node = state.nodes.at(nodes.front().name);
+  if (node.verdict == Verdict::Down) outage.since = node.verdict_at;
+}
+
 }  // namespace
 
 Incident& new_incident(Applying& ap, const std::string& service, const std::string& node) {
@@ -429,15 +437,18 @@ void update_outage(Applying& ap, const std::string& service) {
       none_serves && serving.down == 0 ? planned_cause(ap.state, service) : "";
   if (outage == nullptr) {
     const bool is_overdue = ap.state.now >= planned_gap_ends(ap.state, service);
+    const bool is_expected = is_gap_planned(ap.state, service) || is_owners_gap(ap.state, service);
     // Nodes that were never seen to answer may still start: they alone are no outage.
     const bool is_total = none_serves && serving.gone > 0 && !may_be_sent_soon(ap.state, service) &&
-                          (!reported.empty() || is_overdue || !is_gap_planned(ap.state, service));
+                          (!reported.empty() || is_overdue || !is_expected);
     if ((!is_total && reported.empty()) || is_watch_off(ap.state, service, is_total)) return;
     if (is_total) {
-      begin_outage(ap, service,
-                   serving.down > 0 || !planned.empty()
-                       ? responding_in_words(ap.state, serving, false) + planned
-                       : share_in_words(ap.state, serving, "gets traffic", "gets no traffic"));
+      Incident& begun =
+          begin_outage(ap, service,
+                       serving.down > 0 || !planned.empty()
+                           ? responding_in_words(ap.state, serving, false) + planned
+                           : share_in_words(ap.state, serving, "gets traffic", "gets no traffic"));
+      if (begun.planned) date_from_owners_gap(ap.state, begun);
     } else {
       Incident& begun = begin_outage(ap, service, reported);
       // Its grace counts from the first failures, and a host reports those only after half of it.

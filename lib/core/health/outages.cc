@@ -11,6 +11,7 @@
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
+#include "core/model/spec/gateway_watch.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 
@@ -70,11 +71,19 @@ Duration usual_start(const State& state, const std::string& node) {
   return start.good_took > Duration{0} ? std::min(start.good_took, limit) : limit;
 }
 
+bool is_owners_gap(const State& state, const std::string& service) {
+  const ServiceSpec* spec = find_service(state.spec, service);
+  if (state.level < kGateOrdinaryStarts || spec == nullptr || spec->nodes.size() != 1) return false;
+  const NodeState& node = state.nodes.at(spec->nodes.front().name);
+  return is_planned_stop(node) && node.verdict == Verdict::Down;
+}
+
 void follow_planned_gap(State& state, const std::string& service) {
   if (state.level < kGateOutageWatch || !state.histories.contains(service)) return;
   const std::vector<NodeSpec>& nodes = find_service(state.spec, service)->nodes;
   std::optional<Time>& since = state.histories.at(service).gap_since;
-  const bool is_gap = !nodes.empty() && is_starting_in_place(state, nodes.front().name);
+  const bool is_gap = !nodes.empty() && (is_starting_in_place(state, nodes.front().name) ||
+                                         is_owners_gap(state, service));
   since = is_gap ? std::optional(since.value_or(state.now)) : std::nullopt;
 }
 
@@ -84,7 +93,11 @@ Time planned_gap_ends(const State& state, const std::string& service) {
   if (!since) return kNever;
   const ServiceSpec* spec = find_service(state.spec, service);
   if (spec == nullptr || spec->nodes.empty()) return kNever;
-  return *since + usual_start(state, spec->nodes.front().name) + std::chrono::minutes(1);
+  const std::string& node = spec->nodes.front().name;
+  const bool awaits_start =
+      !is_owners_gap(state, service) ||
+      (state.nodes.at(node).planned_stop.starting && spec->traffic.kind == kGatewayKind);
+  return *since + (awaits_start ? usual_start(state, node) : Duration{0}) + kPlannedGrace;
 }
 
 void update_losses(Applying& ap, const std::string& service) {

@@ -16,9 +16,14 @@ bool is_watch_off(const State& state, const std::string& service, bool none_serv
 /// How long the node's start usually takes, or may take if none was watched.
 Duration usual_start(const State& state, const std::string& node);
 
-/// Notes when planned work stops the service's only node, and when that is over.
+/// The service's only node is down because its owner or a boot stops or starts it
+/// (health/planned_stops.h). That is downtime, but an outage only once users fail or the gap ends.
+bool is_owners_gap(const State& state, const std::string& service);
+
+/// Notes when planned work or its owner stops the service's only node, and when that is over.
 void follow_planned_gap(State& state, const std::string& service);
-/// When that gap exceeds the usual start by a minute; kNever: there is none.
+/// When that gap exceeds the usual start by a minute; kNever: there is none. An owner's gap gets
+/// the time of a start only behind the gateway, which reports the users that wait meanwhile.
 Time planned_gap_ends(const State& state, const std::string& service);
 
 /// Opens and closes the warnings that hosts report, and keeps users' error in each incident.

@@ -195,10 +195,14 @@ void note_change(Applying& ap, const std::string& name, const PlannedStop& befor
 }  // namespace
 
 void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::string& name,
-                         Verdict verdict, bool passed) {
+                         Verdict verdict, bool passed, bool is_replaced) {
   if (ap.state.level < kGatePlannedStops) return;
   NodeState& node = ap.state.nodes.at(name);
   PlannedStop& stop = node.planned_stop;
+  // The sign of the previous start may still stand, if no fettled ran between the two.
+  if (ap.state.level >= kGateOrdinaryStarts && is_replaced && stop.sign == StopSign::Starting &&
+      !is_planned_stop(node))
+    stop.sign = StopSign::None;
   const PlannedStop before = stop;
   const HostSigns signs = host_signs_of(node);
   stop.sign = signs.sign;

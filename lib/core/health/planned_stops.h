@@ -19,9 +19,9 @@ namespace fettle::core {
 inline constexpr Duration kSignComesWithin = std::chrono::seconds(5);
 
 /// Updates NodeState::planned_stop for the verdict that the node is about to get. `passed`: its
-/// probes pass now, and not only as remembered.
+/// probes pass now, and not only as remembered. `is_replaced`: its hosts report a new process.
 void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::string& name,
-                         Verdict verdict, bool passed);
+                         Verdict verdict, bool passed, bool is_replaced);
 
 /// The node's host has refused to restart it, because an operator had stopped it: the sign came
 /// only after that restart had begun, as Podman's may. True: the fault has become a planned stop.

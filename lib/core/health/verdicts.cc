@@ -294,8 +294,9 @@ void conclude(Applying& ap, const ServiceSpec& service, const std::string& name,
   // A fault that follows a planned stop begins now.
   const bool was_planned = is_planned_stop(node);
   const Verdict before = was_planned ? Verdict::Unknown : node.verdict;
+  const std::uint64_t life = node.start.life;
   follow_start(ap, service, name, verdict);
-  update_planned_stop(ap, service, name, verdict, whole.passed);
+  update_planned_stop(ap, service, name, verdict, whole.passed, life != node.start.life);
   if (is_planned_stop(node)) {
     return record(ap, name, node, verdict, planned_reason(node, verdict, ap.state.level));
   }

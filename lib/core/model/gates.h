@@ -176,5 +176,7 @@ inline constexpr std::uint32_t kGateEndingStalls = 7;
 inline constexpr std::uint32_t kGateNewProcess = 7;
 /// `fettle stop` and `fettle start` (repair/stops/operator_stop.h).
 inline constexpr std::uint32_t kGateOperatorStop = 7;
+/// An ordinary start of an only node opens no incident (health/outages.h).
+inline constexpr std::uint32_t kGateOrdinaryStarts = 7;
 
 }  // namespace fettle::core

@@ -3,8 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include "core/health/director_hosts.h"
 #include "core/health/incidents.h"
+#include "core/health/outage_reports.h"
 #include "core/health/panic.h"
+#include "core/model/spec/gateway_watch.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
@@ -17,14 +20,15 @@ using std::chrono::seconds;
 
 constexpr Duration kStartPeriod = minutes(5);
 
-/// Three units on m2, which Fettle may restart. One may be out of traffic.
+/// Units on m2, which Fettle may restart. One may be out of traffic.
 class Host : public ToldStory {
  public:
-  Host() : ToldStory(spec()) {
+  explicit Host(const Names& names = {"a", "b", "c"}, const std::string& balancer = "")
+      : ToldStory(spec(names, balancer)) {
     MemberFacts facts = engine.state().members.at("m2");
     facts.allow["units"] = {"*.service"};
     meets(facts);
-    for (const char* name : {"a", "b", "c"}) reports(name, Verdict::Healthy, StopSign::None);
+    for (const std::string& name : names) reports(name, Verdict::Healthy, StopSign::None);
     begin();
   }
 
@@ -58,8 +62,9 @@ class Host : public ToldStory {
   }
 
  private:
-  static Spec spec() {
-    Spec spec = unit_spec({"a", "b", "c"});
+  static Spec spec(const Names& names, const std::string& balancer) {
+    Spec spec = unit_spec(names);
+    if (!balancer.empty()) spec.services.front().traffic.kind = balancer;
     spec.services.front().probes.front().start_period = kStartPeriod;
     spec.services.front().max_isolated = 1;
     return spec;
@@ -155,6 +160,70 @@ TEST(PlannedStops, ADeployOfAllIsNoPanicAndIsAlertedOnlyAfterAMinute) {
   EXPECT_TRUE(
       says(host.heard[0], in_level_words("none of 3 nodes responds: a is stopped by an operator")))
       << host.heard[0];
+}
+
+TEST(PlannedStops, AnOrdinaryRestartOfAnOnlyNodeIsDowntimeButNoIncident) {
+  Host host({"a"});
+  const std::size_t incidents = host.engine.state().incidents.size();
+  for (int i = 0; i < 2; ++i) {
+    host.stops("a");
+    host.starts("a");
+    host.live(seconds(50));
+    host.returns("a");
+    host.live(minutes(2));
+  }
+  EXPECT_EQ(host.engine.state().incidents.size(), incidents);
+  Tally sum;
+  for (const auto& [day, tally] : host.engine.state().histories.at("chat").days) sum += tally;
+  EXPECT_EQ(sum.down_ms, 100'000U);
+
+  host.begin();
+  host.stops("a");
+  host.starts("a");
+  host.live(minutes(2));
+  ASSERT_EQ(host.heard.size(), 1U) << "nobody sees whether users fail";
+  EXPECT_EQ(host.heard[0].after, kPlannedGrace);
+  EXPECT_EQ(host.heard[0].alert.severity, Severity::Critical);
+}
+
+TEST(PlannedStops, BehindTheGatewayALongStartIsAnOutageOnlyOnceUsersWait) {
+  Host host({"a"}, kGatewayKind);
+  const std::size_t incidents = host.engine.state().incidents.size();
+  host.stops("a");
+  host.starts("a");
+  host.live(minutes(3));
+  EXPECT_EQ(host.engine.state().incidents.size(), incidents);
+
+  host.begin();
+  MemberFacts facts = host.engine.state().members.at(
+      director_hosts(host.engine.state(), host.engine.state().spec.services[0]).front());
+  facts.lacks[outage_key("chat")] = "3 requests wait";
+  host.meets(facts);
+  host.live(seconds(1));
+  ASSERT_EQ(host.heard.size(), 1U);
+  EXPECT_EQ(host.heard[0].alert.severity, Severity::Critical);
+}
+
+TEST(PlannedStops, AStartAfterABootIsPlannedAlsoIfThePreviousStartIsRecent) {
+  Host host({"a"});
+  const auto runs = [&](std::uint64_t life) {
+    return ClassOpinion{.question = kProcess,
+                        .grade = Verdict::Healthy,
+                        .outcome = Outcome::Pass,
+                        .host = {.stop = StopSign::Starting, .life = life}};
+  };
+  host.says("m2", "a", runs(1));
+  const std::size_t incidents = host.engine.state().incidents.size();
+  host.says("m1", "a", Verdict::Down, Outcome::Refused);
+  // The first report of the new fettled already has the new start, and the closed port.
+  const Opinion first{
+      .node = "a",
+      .watch_revision = watch_revision_of(host.engine.state(), "a", "m2"),
+      .sequence = ++host.sequence,
+      .classes = {{{FaultClass::Reachability}, Verdict::Down, Outcome::Refused}, runs(2)}};
+  host.tell(command::ReportOpinions{"m2", "i-m2", {first}});
+  EXPECT_TRUE(host.is_planned("a"));
+  EXPECT_EQ(host.engine.state().incidents.size(), incidents);
 }
 
 TEST(PlannedStops, AnOutageLongAfterOneIsAlertedAtOnce) {
