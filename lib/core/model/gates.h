@@ -172,6 +172,10 @@ inline constexpr std::uint32_t kGateSharedWork = 7;
 inline constexpr std::uint32_t kGateLapsedOutages = 7;
 /// A node that works behind a 503 stays stalled until its last observer sees that end.
 inline constexpr std::uint32_t kGateEndingStalls = 7;
+/// A standby takes over from a node that has not failed, and gives it back (repair/standby.h).
+inline constexpr std::uint32_t kGateSwitch = 7;
+/// A new process's own fault ends the wait for its health, and approval is requested at once.
+inline constexpr std::uint32_t kGatePromptPlaybooks = 7;
 /// Probes that an ended process had passed do not make its successor healthy.
 inline constexpr std::uint32_t kGateNewProcess = 7;
 /// `fettle stop` and `fettle start` (repair/stops/operator_stop.h).
