@@ -7,8 +7,10 @@
 #include "base/text.h"
 #include "cli/setup/adopt/description.h"
 #include "cli/setup/plan.h"
+#include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
 #include "cli/up/install.h"
+#include "cli/up/last_run.h"
 #include "cli/up/stored.h"
 #include "cli/up/user_unit.h"
 
@@ -56,10 +58,11 @@ Status print_description(const Paths& paths) {
   return {};
 }
 
-Status remove_installation(const std::string& name) {
+Status remove_installation(const Paths& paths) {
   for (const InstalledEngine& engine : installed_engines()) {
-    if (engine.paths.name == name) return uninstall(engine);
+    if (engine.paths.name == paths.name) FETTLE_CHECK(uninstall(engine));
   }
+  if (const auto folder = Folder::take(paths)) (*folder)->record_end(kTakenOver);
   return {};
 }
 
@@ -69,7 +72,7 @@ Status hand_over(const std::string& name, const std::string& step) {
   FETTLE_TRY(const Paths paths, paths_of_name(name));
   const std::string unit = unit_of_name(name);
   if (step == adopt::kDescribe) return print_description(paths);
-  if (step == adopt::kFinish) return remove_installation(name);
+  if (step == adopt::kFinish) return remove_installation(paths);
   if (step == adopt::kStop) {
     FETTLE_CHECK(user_systemctl({"disable", "--now", "--no-block", unit}));
     return {};
@@ -82,6 +85,12 @@ Status hand_over(const std::string& name, const std::string& step) {
 std::string how_to_invite(const Paths& paths, const std::string& host) {
   const std::string refusal = "A `fettle up` cannot have other hosts. ";
   const std::string command = "\n  sudo fettle setup --invite " + printable(host);
+  if (find_history_in_container()) {
+    return refusal +
+           "In the folder of the Compose project, run `fettle uninstall` and `docker compose up "
+           "-d`, and then:" +
+           command;
+  }
   const auto record = read_record(paths);
   if (!record) return refusal + "Stop it, and give its URLs to this command:" + command + " URL...";
   const auto installed = read_installation(paths);

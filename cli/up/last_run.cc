@@ -20,6 +20,7 @@ std::string how_it_ended(const LastRun& run, core::WallTime now) {
 
 std::string how_to_start(const LastRun& run) {
   if (run.name.empty()) return "\nStart it: repeat your `fettle up` command";
+  if (run.end == kTakenOver) return "\nIts state: sudo fettle status";
   if (!run.is_installed) return "\nStart it: fettle up --name " + run.name + " -- COMMAND";
   const std::string unit = unit_of_name(run.name);
   return "\nStart it: systemctl --user restart " + unit + "\nIts log: journalctl --user-unit " +

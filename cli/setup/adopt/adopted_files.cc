@@ -108,16 +108,12 @@ Status add_engine(const Adoption& one, const Found& found, const Options& option
   plan.moves.push_back(one.move);
   plan.notes.push_back(from.name + " runs in " + printable(from.description.folder) + ": " +
                        printable(joined(without_keys(from.description.command), " ")));
-  if (const auto& own = from.description.secrets;
-      own.contains("oncall_url") && own.at("oncall_url") == options.receiver) {
-    plan.notes.push_back("The cluster's alerts go to the receiver of " + from.name +
-                         ". For another, pass --receiver URL.");
-  }
   plan.notes.push_back(
       "The engine of " + from.name + " will restart, as " + from.user + " in the new unit " +
       one.move.unit + ", at " + to_string(one.move.move.engine) +
       ". Running requests get 30 s to end. Its clients keep " +
-      addresses_text(one.move.move.listen) + ". If it does not serve, `fettle up` gets it back.");
+      addresses_text(one.move.move.listen) +
+      ", which is closed for a moment. If the engine does not serve, `fettle up` gets it back.");
   if (one.move.drop_in.path.empty() && from.description.has_gateway) {
     plan.notes.push_back("Fettle cannot move the command of " + from.name +
                          ", so after `fettle uninstall` its clients must use the engine's port.");
@@ -152,6 +148,14 @@ Status add_to_plan(const std::vector<Adoption>& all, const Found& found, const O
   for (const Adoption& one : all) {
     const Status added = add_engine(one, found, options, plan);
     if (!added) return fail(Code::Conflict, one.from.name + ": " + added.error().what);
+  }
+  const auto lender = std::ranges::find_if(all, [&](const Adoption& one) {
+    const auto& own = one.from.description.secrets;
+    return own.contains("oncall_url") && own.at("oncall_url") == options.receiver;
+  });
+  if (lender != all.end()) {
+    plan.notes.push_back("The cluster's alerts go to the receiver of " + lender->from.name +
+                         ". For another, pass --receiver URL.");
   }
   std::map<std::string, std::string> texts = found.files;
   for (const File& file : plan.files) texts[file.path] = file.text;

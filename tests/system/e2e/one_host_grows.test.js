@@ -64,7 +64,7 @@ async function adopts({ gpu1, gpu2 }) {
   await untilServing(gpu1, 17800);
   await untilUpServes(gpu1);
   const { join } = JSON.parse(await gpu1.sh(`${INVITE} --listen 0.0.0.0:8101 --output json`));
-  await assert.rejects(gpu1.sh(`${ANNA} fettle --name chat incidents`), /exit 3.*chat-gpu1.*SIGKILL.*STORED/s);
+  await assert.rejects(gpu1.sh(`${ANNA} fettle --name chat incidents`), /exit 3.*chat-gpu1.*SIGKILL.*into a cluster.*STORED/s);
   assert.strictEqual(await gpu1.sh('ps -o user= -p $(systemctl show -p MainPID --value chat-engine)'), 'anna\n');
   assert.match(await gpu1.sh('fettle run note --node chat-gpu1'), /succeeded/);
   await gpu2.sh(join);
