@@ -12,7 +12,7 @@
 
 #include "base/text.h"
 #include "cli/setup/override/container_command.h"
-#include "cli/up/folder.h"
+#include "cli/up/own_alerts.h"
 #include "io/loop/files.h"
 
 namespace fettle::cli::up {
@@ -44,7 +44,6 @@ std::string claim_history() {
 
 [[noreturn]] void run_without_fettle(setup::Words command) {
   constexpr int kNotExecutable = 126, kNotFound = 127;
-  std::fputs("fettle: This command starts no known engine, so it runs without Fettle.\n", stderr);
   std::vector<char*> argv;
   for (std::string& word : command) argv.push_back(word.data());
   argv.push_back(nullptr);
@@ -72,12 +71,27 @@ Result<setup::ContainerSettings> enter_container(Options& options) {
   }
   options.after_dashes = settings->command_for(options.after_dashes);
   if (options.after_dashes.empty()) return fail(Code::Invalid, "The service has no command.");
-  if (!setup::engine_in(options.after_dashes, setup::this_host()))
+  if (!setup::engine_in(options.after_dashes, setup::this_host())) {
+    std::fputs("fettle: This command starts no known engine, so it runs without Fettle.\n", stderr);
     run_without_fettle(options.after_dashes);
+  }
   options.receiver = settings->receiver;
   options.receiver_kind = settings->receiver_kind;
   use_state_home(claim_history());
   return *settings;
+}
+
+void leave_engine_unwatched(const Settings& settings, const Folder& folder, const Error& why) {
+  const std::string text = "The engine runs without Fettle, which cannot take its address. " +
+                           why.what + " Then run `docker compose up -d`.";
+  std::fprintf(stderr, "fettle: %s\n", text.c_str());
+  if (const auto sent = send_own_alert(settings, {OwnAlert::About::Outage, "unwatched", text});
+      !sent)
+    std::fprintf(stderr, "fettle: %s\n", sent.error().what.c_str());
+  folder.record_end(text);
+  std::error_code ignored;
+  std::filesystem::remove_all(settings.paths.run(), ignored);
+  run_without_fettle(settings.command);
 }
 
 Status prepare_volume() {
@@ -101,8 +115,9 @@ bool find_history_in_container() {
     use_state_home(folder);
     // The holder in another container has no PID here.
     const auto runs_here = [](const Paths& paths) { return holder_of(paths) > 0; };
-    if (std::ranges::any_of(paths_of_all_names(), runs_here)) break;
+    if (std::ranges::any_of(paths_of_all_names(), runs_here)) return true;
   }
+  use_state_home(setup::kHistoryMount + ("/" + std::to_string(geteuid()) + "-1"));
   return true;
 }
 

@@ -3,6 +3,8 @@
 #pragma once
 
 #include "cli/setup/override/container_settings.h"
+#include "cli/up/config.h"
+#include "cli/up/folder.h"
 #include "cli/up/up.h"
 
 namespace fettle::cli::up {
@@ -10,6 +12,11 @@ namespace fettle::cli::up {
 /// Completes `options` from the service's settings, and chooses the folder for the history.
 /// A command that starts no engine, as with `docker compose run SERVICE sh`, replaces this process.
 Result<setup::ContainerSettings> enter_container(Options& options);
+
+/// The engine cannot be moved, as after an edit of its command. Its users must not lose it for
+/// that, so this alerts, and then the command replaces this process.
+[[noreturn]] void leave_engine_unwatched(const Settings& settings, const Folder& folder,
+                                         const Error& why);
 
 /// As root: lets any user of the container keep a history in the volume.
 Status prepare_volume();

@@ -98,6 +98,7 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   if (options.in_place) {
     const Status moved =
         move_engine(claims, options, record ? record->server.address.port : 0, settings);
+    if (!moved && settings.container) leave_engine_unwatched(settings, folder, moved.error());
     if (!moved) return is_unattended ? end_with(moved.error()) : say(moved.error());
   }
   if (record) recall(*record, settings);

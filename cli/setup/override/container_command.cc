@@ -31,19 +31,30 @@ std::string profile_started_by(const Words& words) {
 
 std::string without_shell_comments(const std::string& text) {
   Words lines = split(text, "\r\n");
-  for (std::string& line : lines) line = line.substr(0, (" " + line).find(" #"));
+  for (std::string& line : lines)
+    line = line.substr(0, line.starts_with('#') ? 0 : line.find(" #"));
   return joined(lines, "\n");
 }
 
 std::optional<ContainerEngine> engine_in_script(const std::string& name, const std::string& whole) {
   const std::string text = without_shell_comments(whole);
   for (const std::string& statement : split(text, "\n;&|()")) {
-    const Words words = split(statement, " \t\"'\\");
+    Words words = split(statement, " \t\"'\\");
+    if (!words.empty() && words.front() == "exec") words.erase(words.begin());
     if (words.empty() || has({"echo", "printf", "pgrep", "pkill", "grep"}, words.front())) continue;
     const std::string profile = profile_started_by(words);
     if (!profile.empty()) return ContainerEngine{profile, words, name, text};
   }
   return std::nullopt;
+}
+
+/// Fills in a final `"$@"` of the statement, unless the script may have changed its arguments.
+void pass_arguments(ContainerEngine& engine, const Words& arguments) {
+  const Words words = split(engine.script_text, " \t\n;");
+  if (engine.start.back() != "$@" || has(words, "shift") || has(words, "--")) return;
+  engine.start.pop_back();
+  engine.start.insert(engine.start.end(), arguments.begin(), arguments.end());
+  engine.passed = arguments.size();
 }
 
 }  // namespace
@@ -54,14 +65,18 @@ std::optional<ContainerEngine> engine_in(const Words& command, const InPlaceHost
   if (const std::string profile = profile_started_by(command); !profile.empty())
     return ContainerEngine{profile, command, "", ""};
   const bool has_shell = std::ranges::any_of(command, is_shell_program);
-  for (const std::string& word : command) {
+  for (auto at = command.begin(); at != command.end(); ++at) {
+    const std::string& word = *at;
     if (auto engine = has_shell ? engine_in_script("the command", word) : std::nullopt)
       return engine;
     for (const std::string& path : split(word, " \t\n;&|\"'")) {
       if (!path.ends_with(".sh") && (path != command.front() || !path.contains('/'))) continue;
       const std::string text = host.read_file(path);
       if (!path.ends_with(".sh") && !text.starts_with("#!")) continue;
-      if (auto engine = engine_in_script(path, text)) return engine;
+      auto engine = engine_in_script(path, text);
+      if (!engine) continue;
+      if (path == word) pass_arguments(*engine, {at + 1, command.end()});
+      return profile_started_by(engine->start).empty() ? std::nullopt : engine;
     }
   }
   return std::nullopt;
@@ -76,16 +91,24 @@ Result<InPlace> plan_in_container(const InPlaceWish& wish, const InPlaceHost& ho
   const std::string script = printable(engine->script);
   for (const auto& [name, value] : plan.variables) {
     if (!engine->script_text.contains(name + "=")) continue;
-    return fail(Code::Invalid, "Fettle moves the engine by " + name + ", but " + script +
-                                   " sets that itself. Set it under `environment:` instead.");
+    return fail(Code::Invalid,
+                joined(Words{"Fettle moves the engine by", name + ", but", script,
+                             "sets that itself. Set it under `environment:` instead."},
+                       " "));
   }
-  if (plan.command != engine->start) {
+  const auto passed = static_cast<std::ptrdiff_t>(engine->passed.value_or(0));
+  const auto [in_script, moved] = std::mismatch(engine->start.begin(), engine->start.end() - passed,
+                                                plan.command.begin(), plan.command.end());
+  if (in_script != engine->start.end() - passed ||
+      (moved != plan.command.end() && !engine->passed)) {
     return fail(Code::Invalid,
                 "Fettle moves the engine by its arguments, but those are inside " + script +
                     ". Write the engine's command as the service's `command:`, without a shell. A "
                     "script can remain the entrypoint, if it ends with: exec \"$@\"");
   }
-  plan.command = wish.command;
+  Words command(wish.command.begin(), wish.command.end() - passed);
+  command.insert(command.end(), moved, plan.command.end());
+  plan.command = std::move(command);
   return plan;
 }
 

@@ -13,14 +13,17 @@ struct ContainerEngine {
   Words start;         // the command itself, or the statement of its script that starts the engine
   std::string script;  // that script's path, or "the command"; empty: there is none
   std::string script_text;
+  /// How many of the last words of `start` are the script's own arguments. Absent: it passes none
+  /// on.
+  std::optional<std::size_t> passed;
 };
 
 /// Absent: the command starts no server, like `ollama pull`, `llama-server --help` or `sh`.
 /// Scripts are read with `host.read_file`, and the scripts that those call are not.
 std::optional<ContainerEngine> engine_in(const Words& command, const InPlaceHost& host);
 
-/// plan_in_place(), and also for a script, if variables alone move its engine.
-/// Invalid, with the one edit that helps: the engine cannot be moved.
+/// plan_in_place(), and also for a script, if variables move its engine or it passes its arguments
+/// on. Invalid, with the one edit that helps: the engine cannot be moved.
 Result<InPlace> plan_in_container(const InPlaceWish& wish, const InPlaceHost& host);
 
 }  // namespace fettle::cli::setup

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
+#include <ranges>
 
 #include "base/text.h"
 #include "cli/commands/service.h"
@@ -195,9 +196,9 @@ std::string read_in_service(const ComposeService& service, const std::string& pa
       service.folder.empty() && service.pulled ? service.pulled->folder : service.folder;
   const std::string file = (fs::path("/") / folder / path).lexically_normal();
   if (service.inline_files.contains(file)) return service.inline_files.at(file);
-  for (auto mount = service.host_paths.rbegin(); mount != service.host_paths.rend(); ++mount) {
-    if (!(file + "/").starts_with(mount->first + "/")) continue;
-    const std::string on_host = mount->second + file.substr(mount->first.size());
+  for (const auto& [target, source] : std::views::reverse(service.host_paths)) {
+    if (!(file + "/").starts_with(target + "/")) continue;
+    const std::string on_host = source + file.substr(target.size());
     if (!docker_cli::is_file(on_host)) return "";
     return io::read_file(on_host, docker_cli::kScriptBytesMax).value_or("");
   }

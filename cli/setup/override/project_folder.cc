@@ -67,7 +67,7 @@ std::map<std::string, std::string> fettles_overrides(const std::string& project)
   names.emplace_back(kNamedOverride);
   std::map<std::string, std::string> texts;
   for (const std::string& name : names) {
-    const std::string path = project + "/" + name;
+    const std::string path = (project + "/").append(name);
     const auto text = io::read_file(path, kProjectFileBytesMax);
     if (text && is_fettles_override(*text)) texts[path] = *text;
   }
@@ -75,7 +75,7 @@ std::map<std::string, std::string> fettles_overrides(const std::string& project)
 }
 
 Result<std::string> retire_override(const std::string& path, const std::string& text) {
-  const std::string kept =
+  std::string kept =
       is_edited_override(text) ? path + ".edited-" + std::to_string(stable_hash(text) % 10000) : "";
   if ((kept.empty() ? unlink(path.c_str()) : rename(path.c_str(), kept.c_str())) != 0)
     return io::system_error("remove " + printable(path));
