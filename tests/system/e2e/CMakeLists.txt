@@ -34,13 +34,13 @@ set(slow agents alertmanager_restart compaction containers cut_off director_faul
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived log_sources one_host_grows second_month two_boxes up_engines up_month up_trial up_unattended up_web_ui)
-list(APPEND slow adopted_start gateway_real_routing own_servers setup_compose setup_in_place stop_and_logs)
+list(APPEND slow adopted_start compose_in_place gateway_real_routing own_servers setup_compose setup_in_place stop_and_logs)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(adopted_start|containers|cookbook|gateway_unit|heal|log_sources|nginx_host|one_host_grows|one_slot|process|proxy|restart|second_host|second_month|setup_haproxy|setup_compose|setup_in_place|setup_podman|soak|stop_and_logs|systemd|package|limping|sandbox|two_boxes|unit_kinds|up_month|up_trial|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(adopted_start|compose_in_place|containers|cookbook|gateway_unit|heal|log_sources|nginx_host|one_host_grows|one_slot|process|proxy|restart|second_host|second_month|setup_haproxy|setup_compose|setup_in_place|setup_podman|soak|stop_and_logs|systemd|package|limping|sandbox|two_boxes|unit_kinds|up_month|up_trial|upgrade|tutorial.*)$")
     continue()
   endif()
   set(alone "")
