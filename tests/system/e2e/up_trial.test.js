@@ -103,6 +103,7 @@ story('a new command is installed once it serves, and a wrong one is taken back'
   assert.match(failed, /exit code 7.*no flag hush.*\nIts output: fettle logs --previous chat\nThe last good command serves again/);
   assert.strictEqual(await box.sh('fettle logs --previous chat'), 'error: no flag hush\n');
   assert.match(await box.endsWith(0, `${INSTALL} -- ${command} tokenMs=1`), /Nothing has changed/);
+  assert.deepStrictEqual(JSON.parse(await box.sh('fettle incidents --output json')).incidents, []);
   await box.assertUnharmed(users);
 });
 
@@ -123,6 +124,7 @@ story('at llama.cpp no stream is lost to a good flag, a typo, a missing model or
       assert.match(await box.endsWith(code, `${INSTALL} -- ${other}`), pattern);
       await box.serves(/.*tiny.gguf -np 2/);
     }
+    assert.match(await box.sh('fettle logs --previous'), /stuck.gguf/);
     await box.assertUnharmed(users);
     await box.host.reboot();
     await box.shows('pgrep -a llama-server', /tiny.gguf -np 2 --host/);
