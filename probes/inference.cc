@@ -64,12 +64,27 @@ class InferenceProbe final : public Probe {
     suspected_after_.reset();
     sent_.reset();
     const auto ended = [this, done = std::move(done)](Look look) {
+      turn_.stop();
       done(concluded(std::move(look)));
     };
+    hang_up_at_stop();
     client_.begin(timeout, ended, [this] { begin(); });
   }
 
  private:
+  /// A stop calls for all probes at once. llama-server accepts a request just after SIGTERM, never
+  /// responds, and does not exit while its client waits.
+  void hang_up_at_stop() {
+    constexpr core::Duration kCheckEvery = std::chrono::milliseconds(500);
+    constexpr core::Duration kStopIsNewFor = std::chrono::seconds(5);
+    turn_.start(kCheckEvery, [=, this] {
+      const core::Time began = node_.record().stop_began;
+      if (began == core::kNever || io::Loop::now() - began > kStopIsNewFor)
+        return hang_up_at_stop();
+      client_.finish(Outcome::Reset, "the node is being stopped");
+    });
+  }
+
   void begin() {
     const core::CanaryHints hints = node_.hints();
     if (hints.stopped) {

@@ -121,6 +121,8 @@ class ProcessProbe final : public Probe {
     const auto has_ended = [](const auto& part) { return part->state().ended.has_value(); };
     const bool no_successor = stopped_ && std::ranges::any_of(processes_->parts(), has_ended);
     stopped_ = start_ && (stop_sign() == core::StopSign::Stopped || no_successor);
+    core::Time& stop_began = node_.record().stop_began;
+    stop_began = stopped_ ? std::min(stop_began, io::Loop::now()) : core::kNever;
     if (std::ranges::any_of(processes_->parts(), &PartProcesses::awaits_runtime)) return;
     std::optional<core::EndedProcess> ended;  // the latest
     core::Time ended_at;

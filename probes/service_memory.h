@@ -77,6 +77,7 @@ struct NodeRecord {
   std::optional<PassedCanary> passed_canary;  // the latest canary
   bool canary_runs = false;                   // from its first request to its end, or it is next
   bool slot_lent = false;                     // to a FollowUp, so the next canary waits
+  core::Time stop_began = core::kNever;       // of its present process, if that is being stopped
   core::InferencePolicy policy;
   core::BypassWatch bypass;
   std::uint32_t observers = 1;  // that take turns with the canary
