@@ -108,6 +108,7 @@ Result<Plan> Adopter::propose(Options& options, Found& found) {
   if (ups_.empty()) return make_plan(found, options);
   FETTLE_CHECK(plan_each(std::move(candidates), options, listen, found));
   std::vector<Service> services;
+  services.reserve(adoptions_.size());
   for (const Adoption& one : adoptions_) services.push_back(one.service);
   FETTLE_TRY(Plan plan, make_plan(found, options, services));
   const Status added = add_to_plan(adoptions_, found, options, plan);

@@ -61,8 +61,7 @@ class RightsCheck {
         if (value == option.default_text) continue;
         if (option.type == Type::File || option.type == Type::Socket) check_path(who, value);
         if (option.type == Type::Secret) check_secret(who, value);
-        if (option.type == Type::Unit || option.type == Type::Container)
-          uses_.push_back(who + " would act on " + value + " as root.");
+        if (option.type == Type::Unit || option.type == Type::Container) check_unit(who, value);
       }
     }
   }
@@ -77,6 +76,10 @@ class RightsCheck {
     }
     if (program.find_first_of("*?") != std::string::npos)
       uses_.push_back(who + " has a program whose name would be a pattern in `allow.exec`.");
+  }
+
+  void check_unit(const std::string& who, const std::string& unit) {
+    uses_.push_back(who + " would act on " + unit + " as root.");
   }
 
   void check_path(const std::string& who, const std::string& path) {
