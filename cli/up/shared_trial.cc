@@ -28,10 +28,6 @@ Status SharedTrial::stage(const Launch& launch) {
 }
 
 bool SharedTrial::begin() {
-  // fettled's repair of a hung start may come before the session has noticed that.
-  const bool follows_ordered_start = has_ordered_start_.exchange(run != 0);
-  if (phase() == Phase::Runs && follows_ordered_start)
-    reject("It hung, or was restarted before it served.");
   advance(Phase::Failed, Phase::TakenBack);
   return advance(Phase::Staged, Phase::Runs) || phase() == Phase::Runs;
 }

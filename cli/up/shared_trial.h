@@ -51,7 +51,7 @@ class SharedTrial {
   Status set_first(const Launch& launch) { return store(state_.load().good, launch); }
   /// Only in Phase::None. Invalid: it is too large.
   Status stage(const Launch& launch);
-  /// For each start. True: it is of the new command, which gets only one once `run` is set.
+  /// For each start. True: it is of the new command.
   bool begin();
   /// Each does nothing once the outcome is known.
   void accept();
@@ -82,7 +82,6 @@ class SharedTrial {
   bool advance(Phase from, Phase to);
 
   std::atomic<State> state_;
-  std::atomic<bool> has_ordered_start_ = false;  // the newest start came after `run` was set
   std::atomic<bool> has_failure_ = false;
   std::array<char, kFailureBytesMax + 1> failure_{};
   std::array<Slot, 2> slots_;

@@ -186,16 +186,6 @@ TEST(SharedTrial, ACommandThatHasFailedIsNeitherAcceptedNorStartedAgain) {
   EXPECT_EQ(trial->failure(), "exit code 1");
 }
 
-TEST(SharedTrial, ARepairOfTheNewCommandStartsTheLastGoodOne) {
-  const auto trial = staged();
-  EXPECT_TRUE(trial->begin());  // by a repair of the old command
-  trial->run = 1;
-  EXPECT_TRUE(trial->begin());
-  EXPECT_FALSE(trial->begin());
-  EXPECT_EQ(trial->phase(), Phase::TakenBack);
-  EXPECT_EQ(trial->running(), kGood);
-}
-
 ordered_json node(const std::string& verdict, const Words& canaries, const char* detail = "") {
   ordered_json looks = ordered_json::array();
   for (const std::string& one : canaries) looks.push_back({{"outcome", one}, {"took_ms", 5}});
