@@ -207,6 +207,7 @@ FETTLE_KIND(process, .name = "process",
                          {"age", ValueType::Span, "time since the main process began"},
                          {"idle", ValueType::Span, "time since they last used CPU, GPU or disk"},
                          {"idle_unknown", ValueType::Text, "why `idle` confirms no hang, if so"},
+                         {"unlisted_parts", ValueType::Text, "a sign that `parts` is incomplete"},
                          {"waited", ValueType::Span, "the part of `idle` in which work has waited"},
                          {"activity", ValueType::Text,
                           "while work waits: `progress`, `preparing`, `computing`, `spinning`, "

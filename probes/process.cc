@@ -25,6 +25,7 @@
 #include "probes/host/part_processes.h"
 #include "probes/host/process_sum.h"
 #include "probes/host/start_reporter.h"
+#include "probes/host/unlisted_parts.h"
 #include "probes/one_look.h"
 #include "probes/probed_node.h"
 
@@ -70,6 +71,7 @@ class ProcessProbe final : public Probe {
     all_parts_local_ = processes_->parts().size() == target.parts.size();
     const core::PartSpec& first = target.parts.front();
     if (first.host == context.host->settings().member) first_unit_ = first.unit;
+    unlisted_.emplace(*context.host, target.parts);
     gpus_ = context.host->shared<Gpus>();
     oom_kills_ = context.host->shared<OomKills>();
     on_parts_ = processes_->subscribe_to_parts([this] { update(); });
@@ -164,6 +166,7 @@ class ProcessProbe final : public Probe {
       if (part->unit() == first_unit_ && usage.pids.size() > 1) sample.front_cpu = usage.main_cpu;
       wraps_container_ = wraps_container_ || usage.container_main != 0;
     }
+    unlisted_->take(*processes_, sample);
     add_work(sample);
     sample.may_start = starts_.take(*processes_, sample, node_.hints().must_prove);
     if (served_ && !flags_) read_flags();
@@ -191,6 +194,7 @@ class ProcessProbe final : public Probe {
   /// Why idle processes would confirm no hang; empty: they would.
   [[nodiscard]] std::string why_idle_is_unknown() const {
     if (!all_parts_local_) return "it has parts that this host does not see";
+    if (!unlisted_->sign().empty()) return "it has parts that the spec does not list";
     for (const auto& part : processes_->parts()) {
       const PartProcesses::State& state = part->state();
       if (state.usage.hidden_container) {
@@ -311,6 +315,7 @@ class ProcessProbe final : public Probe {
     if (const std::string why = why_idle_is_unknown(); !why.empty()) {
       look.readings[core::kIdleUnknown] = why;
     }
+    if (!unlisted_->sign().empty()) look.readings[core::kUnlistedParts] = unlisted_->sign();
     add_rivals(look.readings);
     return look;
   }
@@ -338,6 +343,7 @@ class ProcessProbe final : public Probe {
   io::HeldKnock held_knock_;
   OneLook port_;
   StartReporter starts_;
+  std::optional<UnlistedParts> unlisted_;  // if it has a part on this host
   core::Time made_at_ = io::Loop::now();
   bool trying_port_ = false;
   bool all_parts_local_ = false;  // and each has a unit or container

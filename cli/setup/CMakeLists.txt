@@ -6,7 +6,7 @@ fettle_library(proposal
     override/compose_call.cc override/compose_model.cc override/container_command.cc override/container_settings.cc
     override/override_plan.cc override/relocate.cc
     adopt/adopted_files.cc adopt/adoption.cc adopt/description.cc adopt/engine_unit.cc adopt/file_rights.cc adopt/own_file.cc
-    membership/config_edits.cc membership/model_match.cc
+    membership/config_edits.cc membership/model_match.cc parts/host_parts.cc
     unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/start_watch.cc unit/unit_plan.cc unit/unit_text.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
@@ -16,7 +16,7 @@ fettle_library(setup
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc
     override/docker_cli.cc override/override_removal.cc override/override_setup.cc override/program_copy.cc
     override/project_commands.cc override/project_folder.cc
-    adopt/adopt.cc adopt/running_up.cc
+    adopt/adopt.cc adopt/running_up.cc parts/find_parts.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
     unit/exec_unit.cc unit/find_units.cc unit/move_units.cc unit/restore_units.cc
   LINKS fettle_proposal fettle_cli)

@@ -11,7 +11,9 @@
 #include "cli/setup/host_access.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/unit/engine_units.h"
+#include "core/model/container_name.h"
 #include "core/model/ports.h"
+#include "spec/part_roles.h"
 
 namespace fettle::cli::setup {
 
@@ -68,6 +70,7 @@ struct Options {
   bool guided = false;
   bool three_voters = false;
   bool recommends = false;  // an operator at a terminal has named no way, so setup chooses one
+  bool with_ray = false;
 
   /// The option that named `gateway`, for messages.
   std::string listen_flag() const { return one_listener ? "--listen" : "--gateway"; }
@@ -92,9 +95,24 @@ struct Asked {
   bool auto_removed = false;     // its container is removed when it ends
   bool lacks_lingering = false;  // `unit` is of a user whose systemd ends at the last logout
   std::optional<BareProcess> bare;
+  bool has_parts = false;  // it is the head of a model in several parts
+  Words further_parts;     // on this host, as core::PartSpec::unit
+
+  /// Its unit or container, as core::PartSpec::unit.
+  std::string runner() const {
+    return container.empty() ? unit : core::unit_of_container(container);
+  }
 
   /// What Fettle would restart, for messages. Empty: nothing.
   std::string restarts() const { return container.empty() ? unit : "container " + container; }
+};
+
+/// A process that may be a part of a model on several hosts.
+struct PartProcess {
+  spec::PartRole role;
+  int pid = 0;
+  std::string unit;        // that exists to run it, as core::PartSpec::unit
+  std::string no_restart;  // why it has none, as a clause
 };
 
 struct Found {
@@ -118,6 +136,7 @@ struct Found {
   EngineUnits units;             // only with `in_place`, `recommends` or an adoption
   bool has_up = false;           // a `fettle up` has an engine, also a stopped one
   bool has_up_in_container = false;
+  std::vector<PartProcess> workers;  // of models whose heads are on other hosts; one for each unit
 };
 
 /// The first port from 8080 that is not in use.

@@ -100,7 +100,8 @@ class KnownCommand {
   }
 
   [[nodiscard]] Result<std::vector<core::Address>> addresses() const {
-    if (const auto file = flag_value(engine_.config_flags); file && config_.empty())
+    if (const auto file = spec::flag_value(arguments_, engine_.config_flags);
+        file && config_.empty())
       return refusal(*file + " cannot be read, and may name the engine's address." + kNameIt);
     auto [hosts, port] = host_and_port();
     if (port.empty()) port = port_in_help();
@@ -146,7 +147,8 @@ class KnownCommand {
         program_(std::move(program)),
         arguments_(std::move(arguments)),
         host_(host) {
-    if (const auto file = flag_value(engine_.config_flags)) config_ = host.read_file(*file);
+    if (const auto file = spec::flag_value(arguments_, engine_.config_flags))
+      config_ = host.read_file(*file);
   }
 
   /// By a flag if there is one, since that wins over the variable.
@@ -172,21 +174,6 @@ class KnownCommand {
         core::parse_address(engine_.address.otherwise).value_or(core::Address{}));
   }
 
-  /// The last one wins.
-  [[nodiscard]] std::optional<std::string> flag_value(const Words& flags) const {
-    std::optional<std::string> value;
-    for (std::size_t i = 0; i < arguments_.size(); ++i) {
-      const std::size_t equals = arguments_[i].find('=');
-      if (!has(flags, arguments_[i].substr(0, equals))) continue;
-      if (equals != std::string::npos) {
-        value = arguments_[i].substr(equals + 1);
-      } else if (i + 1 < arguments_.size()) {
-        value = arguments_[i + 1];
-      }
-    }
-    return value;
-  }
-
   [[nodiscard]] std::optional<std::string> variable(const std::string& name) const {
     std::optional<std::string> value;
     if (host_.environment.contains(name)) value = host_.environment.at(name);
@@ -198,12 +185,8 @@ class KnownCommand {
 
   /// The file of `config_flags` has the flags as its top-level keys.
   [[nodiscard]] std::string value_of(const Setting& setting) const {
-    if (const auto value = flag_value(setting.flags)) return *value;
-    for (const std::string& line : split(config_, "\r\n")) {
-      const Words words = split(line, " \t\"'");
-      if (words.size() > 1 && has(setting.flags, "--" + line.substr(0, line.find(':'))))
-        return words[1];
-    }
+    if (const auto value = spec::flag_value(arguments_, setting.flags)) return *value;
+    if (const auto value = spec::config_value(config_, setting.flags)) return *value;
     return variable(setting.variable).value_or(setting.otherwise);
   }
 

@@ -18,6 +18,7 @@
 #include "cli/setup/restart_advice.h"
 #include "cli/setup/steps.h"
 #include "core/model/allow.h"
+#include "core/model/unit_name.h"
 #include "io/loop/files.h"
 #include "io/loop/secrets.h"
 #include "io/loop/service.h"
@@ -64,7 +65,7 @@ class HostJoin {
                                       joined(hidden_, " ") + " Then run this command again.");
     }
     for (const std::string& advice : hidden_) notes_.push_back("Left out: " + advice);
-    if (offer_.at("servers").empty()) {
+    if (offer_.at("servers").empty() && offered_parts_.empty()) {
       notes_.emplace_back("No inference server was found here. Start it, or pass its URL.");
     }
     return {};
@@ -99,6 +100,7 @@ class HostJoin {
     if (!member_->is_agent()) FETTLE_CHECK(await_vote(local, member_->name));
     Words names;
     for (const ordered_json& node : reply_.at("nodes")) names.push_back(cell(node.at("name")));
+    for (const ordered_json& part : parts()) names.push_back(cell(part.at("node")));
     await_verdicts(local, names);
     return {};
   }
@@ -115,6 +117,10 @@ class HostJoin {
     if (!member_) changes.push_back("This host joins as " + cell(reply_.at("member")) + ".");
     if (changes_role())
       changes.push_back("This host's role becomes " + cell(reply_.at("role")) + ".");
+    for (const ordered_json& part : parts()) {
+      changes.push_back(core::unit_in_words(cell(part.at("unit"))) + " is one of the `parts` of " +
+                        cell(part.at("node")) + ", which restart together.");
+    }
     for (const ordered_json& file : reply_.at("files")) {
       changes.push_back(voter() + " writes the nodes and gateways into its " + cell(file) + ".");
     }
@@ -131,8 +137,10 @@ class HostJoin {
 
   void print_next_steps() const {
     std::printf(
-        "%s has joined, with %zu of its servers, as %s. Next:\n  fettle status\n  fettle doctor\n",
+        "%s has joined, with %zu of its servers%s, as %s. Next:\n  fettle status\n  fettle "
+        "doctor\n",
         member_->name.c_str(), reply_.at("nodes").size(),
+        parts().empty() ? "" : (" and a part of " + cell(parts().front().at("node"))).c_str(),
         member_->is_agent() ? "an agent" : "a voter");
     for (const ordered_json& listener : reply_.at("listeners")) {
       const auto at = core::parse_address(cell(listener)).value_or(core::Address{});
@@ -154,6 +162,7 @@ class HostJoin {
             {"role", member_ ? to_string(member_->role) : ""},
             {"config", join_.config},
             {"nodes", reply_.at("nodes")},
+            {"parts", parts()},
             {"listeners", reply_.at("listeners")},
             {"notes", notes_},
             {"ready", done}};
@@ -161,6 +170,8 @@ class HostJoin {
 
  private:
   std::string voter() const { return cell(reply_.at("voter")); }
+
+  ordered_json parts() const { return reply_.value("parts", ordered_json::array()); }
 
   bool changes_role() const {
     return member_ && reply_.contains("role") &&
@@ -214,7 +225,8 @@ class HostJoin {
                      .address = address_,
                      .container_socket = options_.container_socket,
                      .gateway = "",
-                     .guided = true};
+                     .guided = true,
+                     .with_ray = options_.with_ray};
     FETTLE_CHECK(take_urls(options_.urls, look_for));
     const Words named = look_for.nodes;
     std::map<core::Address, std::string> known;
@@ -235,6 +247,7 @@ class HostJoin {
               {"ports_in_use", found.ports}};
     // A voter of release 0.6.0 or older refuses this key.
     if (!options_.new_service.empty()) offer_["new_service"] = options_.new_service;
+    FETTLE_CHECK(offer_workers(found.workers));
     std::set<std::uint16_t> ports;
     Words silent;
     for (const auto& [at, name] : known) {
@@ -253,6 +266,29 @@ class HostJoin {
     if (!silent.empty()) {
       notes_.push_back("No response came from " + few(silent) +
                        ". This host must reach each node: check the firewall.");
+    }
+    return {};
+  }
+
+  Status offer_workers(const std::vector<PartProcess>& workers) {
+    if (workers.empty() && !options_.part_of.empty()) {
+      return fail(Code::NotFound,
+                  "--part-of: no worker was found on this host. Start it. " + joined(notes_, " "));
+    }
+    for (const auto& [role, pid, unit, no_restart] : workers) {
+      offered_parts_.insert(unit);
+      // A voter of release 0.6.0 or older refuses these keys.
+      if (!reply_.contains("parts")) {
+        notes_.push_back(core::unit_in_words(unit) + " is left out: " + voter() +
+                         " has an older release, which cannot add it to a node's `parts`. Upgrade "
+                         "that host, and run this command again.");
+        continue;
+      }
+      offer_["part_of"] = options_.part_of;
+      offer_["workers"].push_back({{"engine", role.engine},
+                                   {"unit", unit},
+                                   {"heads", role.other_hosts},
+                                   {"ranks", role.ranks}});
     }
     return {};
   }
@@ -325,7 +361,10 @@ class HostJoin {
                                  {"container", asked.container},
                                  {"tls", asked.identity.tls.has_value()},
                                  {"same_model", compare_models(found, asked.identity)},
-                                 {"secret", accepted_secrets_[local]}});
+                                 {"secret", accepted_secrets_[local]},
+                                 {"has_parts", asked.has_parts},
+                                 {"further_parts", asked.further_parts}});
+    offered_parts_.insert(asked.further_parts.begin(), asked.further_parts.end());
     if (asked.restarts().empty()) {
       notes_.push_back("Fettle cannot restart " + to_string(at) +
                        ": it has no systemd service or container of its own.");
@@ -417,6 +456,11 @@ class HostJoin {
       add("units", server.value("unit", ""));
       add("containers", server.value("container", ""));
     }
+    for (const ordered_json& part : parts()) {
+      const std::string unit = cell(part.at("unit"));
+      if (!offered_parts_.contains(unit)) continue;
+      for (const auto& [word, value] : core::allow_entries("units", unit)) add(word, value);
+    }
     for (const ordered_json& listener : reply_.at("listeners")) add("gateway", cell(listener));
     return needed;
   }
@@ -466,6 +510,7 @@ class HostJoin {
   ordered_json offer_ = ordered_json::object();
   ordered_json reply_;  // the voter's newest
   std::map<core::Address, std::string> accepted_secrets_;
+  std::set<std::string> offered_parts_;  // also those that an older voter cannot take
   Words notes_;
   Words hidden_;  // for each server that other hosts cannot reach: what to do
 };

@@ -16,6 +16,8 @@ struct HostOptions {
   Words urls;
   std::string service;
   std::string new_service;
+  std::string part_of;
+  bool with_ray = false;
   std::string receiver;
   std::string container_socket;
 

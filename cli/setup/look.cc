@@ -14,6 +14,8 @@
 #include "cli/setup/find_containers.h"
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/listeners.h"
+#include "cli/setup/parts/find_parts.h"
+#include "cli/setup/parts/host_parts.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/process_owner.h"
 #include "cli/setup/running_haproxy.h"
@@ -22,6 +24,7 @@
 #include "core/model/ip_range.h"
 #include "core/model/unit_name.h"
 #include "io/host/proc_files.h"
+#include "io/host/read_command.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
@@ -117,11 +120,7 @@ Words ancestors_of(const ProcessTable& processes, int pid) {
 
 std::uint16_t configured_port_of(const std::string& process, const std::string& command) {
   const std::string file = config_file_in(command);
-  if (file.empty()) return 0;
-  const std::string path = process + (file.starts_with('/') ? "/root" : "/cwd/") + file;
-  struct stat entry{};  // any user can name a pipe or a file of the kernel, which would block
-  if (stat(path.c_str(), &entry) != 0 || !S_ISREG(entry.st_mode) || entry.st_size == 0) return 0;
-  return port_in_config(io::read_file(path, spec::kFileBytesMax).value_or(""));
+  return file.empty() ? 0 : port_in_config(io::read_file_of_process(pid_of(process), file));
 }
 
 std::vector<Listener> find_listeners(const Containers& containers, const ProcessTable& processes) {
@@ -445,6 +444,7 @@ Result<Found> look(const Options& options) {
   if (!options.only_nodes) FETTLE_CHECK(find_balancers(options, processes, found));
   if (may_move) found.units = read_moved_units();
   FETTLE_CHECK(look_at_servers(with_moved_engines(found, options), found.listeners, found));
+  assign_parts(find_part_processes(options, processes, found.containers), options, found);
   if (may_move) add_engine_units(found);
   found.gpus = find_gpus();
   found.access = check_host_access();

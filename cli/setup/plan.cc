@@ -4,6 +4,7 @@
 #include "cli/setup/cluster.h"
 #include "cli/setup/first_balancer.h"
 #include "cli/setup/gateway.h"
+#include "cli/setup/parts/host_parts.h"
 #include "cli/setup/pools.h"
 #include "cli/setup/restart_advice.h"
 #include "cli/setup/unit/open_moves.h"
@@ -147,6 +148,7 @@ void check_overwriting(const Options& options, const OldMember& old, Plan& plan)
 
 Status take_services(const Found& found, const Options& options, Plan& plan) {
   plan.notes = found.notes;
+  std::ranges::transform(found.workers, std::back_inserter(plan.notes), advice_for_worker);
   for (const auto& [address, asked] : found.servers) {
     if (!asked.identity.is_gateway) continue;
     plan.notes.push_back(to_string(address) +

@@ -10,16 +10,6 @@ bool is_alphanumeric(char c) { return is_letter(c) || (c >= '0' && c <= '9'); }
 
 }  // namespace
 
-Words split(std::string_view text, std::string_view separators) {
-  Words words;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find_first_of(separators), text.size());
-    if (end > 0) words.emplace_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return words;
-}
-
 std::string ascii(std::string text) {
   std::ranges::replace_if(text, [](char c) { return c < ' ' || c > '~'; }, '?');
   return text;

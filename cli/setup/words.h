@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "spec/edit/yaml_edit.h"
+#include "spec/flag_values.h"
 
 namespace fettle::cli::setup {
 
 using Words = std::vector<std::string>;
 
-/// The parts of `text` between any of the `separators`, without the empty ones.
-Words split(std::string_view text, std::string_view separators);
+using spec::split;
 
 inline bool has(const Words& words, std::string_view word) {
   return std::ranges::find(words, word) != words.end();

@@ -44,6 +44,9 @@ std::string block_of(const Entry& entry, std::size_t indent, const std::string& 
 }
 
 std::string about(const Asked& asked) {
+  if (asked.has_parts)
+    return "A model in several parts, which restart together. `fettle join` adds other hosts' "
+           "parts.";
   if (!asked.unit.empty())
     return "Runs on this host. Fettle restarts the unit when the node fails.";
   if (asked.auto_removed)
@@ -85,7 +88,9 @@ std::vector<spec::edit::NewNode> describe_nodes(const std::string& member, const
                      .unit = node.asked.unit,
                      .container = node.asked.container,
                      .is_standby = node.backup && service.listen && has_active,
-                     .why = (node.backup ? "A `backup` server. " : "") + about(node.asked)});
+                     .why = (node.backup ? "A `backup` server. " : "") + about(node.asked),
+                     .has_parts = node.asked.has_parts,
+                     .further_parts = node.asked.further_parts});
   }
   return nodes;
 }
@@ -236,7 +241,10 @@ Words allowed_containers(const Plan& plan) {
     if (!name.empty() && !has(containers, name)) containers.push_back(name);
   };
   for (const Service& service : plan.services) {
-    for (const Node& node : service.nodes) add(core::without_replica(node.asked.container));
+    for (const Node& node : service.nodes) {
+      add(core::without_replica(node.asked.container));
+      for (const std::string& part : node.asked.further_parts) add(core::container_of(part));
+    }
   }
   for (const Balancer& balancer : plan.balancers) {
     for (const Pool& pool : balancer.pools) {
@@ -273,8 +281,11 @@ std::string member_yaml(const std::string& member, const Plan& plan) {
   for (const Service& service : plan.services) {
     if (!service.socket.empty()) socket = service.socket;
     for (const Node& node : service.nodes) {
-      if (!node.asked.unit.empty() && !has(units, node.asked.unit))
-        units.push_back(node.asked.unit);
+      Words own{node.asked.unit};
+      std::ranges::copy(node.asked.further_parts, std::back_inserter(own));
+      for (const std::string& unit : own) {
+        if (!unit.empty() && !core::is_container(unit) && !has(units, unit)) units.push_back(unit);
+      }
     }
   }
   std::string text = kHeading;

@@ -91,6 +91,10 @@ void add_joining(CLI::App& app, Chosen& chosen) {
       ->type_name("NAME")
       ->needs("url")
       ->excludes("--service");
+  join->add_option("--part-of", own->part_of,
+                   "the node for which this host's workers compute, if that is not found")
+      ->type_name("NODE");
+  join->add_flag("--with-ray", own->with_ray, "restart Ray with the engine that computes in it");
   join->add_option("--container-socket", own->container_socket, "the socket of Docker or Podman")
       ->type_name("PATH");
   join->add_option("--token", chosen.common.token,
@@ -110,8 +114,8 @@ void add_joining(CLI::App& app, Chosen& chosen) {
   join->add_flag("--no-start", chosen.join.no_start, "only write the files");
   join->add_flag("--replace", chosen.join.replace,
                  "on a member: take the invitation's cluster and role, and add no servers")
-      ->excludes("url", "--dry-run", "--receiver", "--service", "--no-gateway",
-                 "--container-socket", "--zone", "--allow-unit", "--allow-container",
+      ->excludes("url", "--dry-run", "--receiver", "--service", "--no-gateway", "--part-of",
+                 "--with-ray", "--container-socket", "--zone", "--allow-unit", "--allow-container",
                  "--allow-haproxy");
 }
 

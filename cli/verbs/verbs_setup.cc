@@ -54,6 +54,8 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
   verb->add_flag("--observe", options->observe,
                  "write `mode: observe`: Fettle only alerts, and records what it would do");
+  verb->add_flag("--with-ray", options->with_ray,
+                 "restart Ray with the engine that computes in it");
   const auto add = [verb](const char* name, const char* type, auto& into, const char* help) {
     return verb->add_option(name, into, help)->type_name(type);
   };

@@ -14,10 +14,12 @@
 #include "core/repair/spec_files.h"
 #include "daemon/common/log.h"
 #include "daemon/work/test_alert.h"
+#include "io/host/read_command.h"
 #include "io/loop/service.h"
 #include "probes/host/gpus.h"
 #include "probes/slots/replace_runner.h"
 #include "spec/parse.h"
+#include "spec/part_roles.h"
 
 namespace fettle::daemon {
 
@@ -92,6 +94,13 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   host_.run_program = std::bind_front(&actions::Door::ask, &scripts_);
   host_.may_upload = [this](const std::string& path) {
     return core::allows(config_.allow, "uploads", path);
+  };
+  host_.find_unlisted_parts = [](const auto& pids, const auto& listed) {
+    std::vector<spec::PartRole> roles;
+    for (const int pid : pids) {
+      if (auto role = spec::role_of(io::read_command(pid))) roles.push_back(std::move(*role));
+    }
+    return spec::unlisted_parts(roles, listed);
   };
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
   performer_.replace_runners_by(

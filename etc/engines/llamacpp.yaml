@@ -21,6 +21,12 @@ engines:
     host: {flags: [--host], variable: LLAMA_ARG_HOST, default: 127.0.0.1, names: first}
     port: {flags: [--port], variable: LLAMA_ARG_PORT}
     certificate: {flags: [--ssl-cert-file], variable: LLAMA_ARG_SSL_CERT_FILE}
+    parts:
+      workers_flags: [--rpc]
+      workers_variable: LLAMA_ARG_RPC
+      worker_commands: [rpc-server, ggml-rpc-server, llama-rpc-server]
+      worker_port_flags: [-p, --port]
+      worker_port: 50052
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

@@ -20,6 +20,10 @@ engines:
     # Its peers must reach the bootstrap server, which listens at --host too.
     immovable_with: [--disaggregation-mode=prefill, --disaggregation-mode=decode]
     certificate: {flags: [--ssl-certfile, --ssl_certfile]}
+    parts:
+      count_flags: [--nnodes]
+      rank_flags: [--node-rank]
+      head_flags: [--dist-init-addr, --nccl-init-addr]
     probes:
       - {name: live, kind: http, path: /health, timeout: 25s, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

@@ -19,6 +19,14 @@ engines:
     config_flags: [--config]
     immovable_with: [--uds]
     certificate: {flags: [--ssl-certfile, --ssl_certfile]}
+    parts:
+      count_flags: [--nnodes, -n]
+      rank_flags: [--node-rank, -r]
+      head_flags: [--master-addr]
+      separate_with: [--data-parallel-external-lb, -dpe, --data-parallel-hybrid-lb, -dph]
+      ray_with: [--distributed-executor-backend=ray, --data-parallel-backend=ray, -dpb=ray]
+      ray_commands: [raylet]
+      ray_head_flags: [--gcs-address]
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

@@ -10,4 +10,5 @@ add_custom_command(
   DEPENDS engine_files.cmake ${engines} VERBATIM)
 
 fettle_library(spec SOURCES ${spec_sources} ${built_in} LINKS fettle_core fettle_base yaml-cpp)
-fettle_library(spec_edit SOURCES edit/joining_host.cc edit/new_service.cc edit/yaml_edit.cc LINKS fettle_spec)
+fettle_library(spec_edit SOURCES edit/joining_host.cc edit/joining_parts.cc edit/new_service.cc
+  edit/yaml_edit.cc LINKS fettle_spec)

@@ -44,6 +44,20 @@ struct HostBinding {
   std::vector<std::string> inherited_by;  // flags whose default is that host
 };
 
+/// How the commands of a model on several hosts show their roles. docs/reference/profiles.md has
+/// the keys.
+struct PartSigns {
+  std::vector<std::string> count_flags, rank_flags, head_flags, separate_with;
+  std::vector<std::string> workers_flags, worker_commands, worker_port_flags;
+  std::string workers_variable;
+  std::uint16_t worker_port = 0;
+  std::vector<std::string> ray_with, ray_commands, ray_head_flags;
+};
+
+/// Whether a command that begins with these two words is one of a profile's `commands`.
+bool is_one_of(const std::vector<std::string>& commands, std::string_view program,
+               std::string_view argument);
+
 struct Engine {
   std::vector<core::ProbeSpec> probes;  // a service may add to them, and change those it names
   std::string title;
@@ -61,6 +75,7 @@ struct Engine {
   HostBinding binding;
   std::vector<std::string> config_flags;    // name a YAML file with flags as its keys
   std::vector<std::string> immovable_with;  // `--flag`, or `--flag=VALUE`
+  PartSigns parts;
   bool loads_on_demand = false;
   bool judges_work = false;        // the default of its services
   std::vector<std::string> paths;  // that the gateway passes

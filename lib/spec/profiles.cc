@@ -37,6 +37,24 @@ std::vector<std::uint16_t> ports_in(const core::Options& options, const std::str
   return ports;
 }
 
+void take_part_signs(const core::Options& options, PartSigns& signs) {
+  for (const auto& [name, list] : {std::pair("count_flags", &signs.count_flags),
+                                   {"rank_flags", &signs.rank_flags},
+                                   {"head_flags", &signs.head_flags},
+                                   {"separate_with", &signs.separate_with},
+                                   {"workers_flags", &signs.workers_flags},
+                                   {"worker_commands", &signs.worker_commands},
+                                   {"worker_port_flags", &signs.worker_port_flags},
+                                   {"ray_with", &signs.ray_with},
+                                   {"ray_commands", &signs.ray_commands},
+                                   {"ray_head_flags", &signs.ray_head_flags}}) {
+    *list = core::list_option(options, std::string("parts.") + name);
+  }
+  signs.workers_variable = core::text_option(options, "parts.workers_variable");
+  signs.worker_port =
+      static_cast<std::uint16_t>(core::integer_option(options, "parts.worker_port", 0));
+}
+
 void take_plain_keys(Reader& reader, Engine& engine) {
   const core::Options options = reader.options({.options = profile_keys()});
   const auto take = [&](const std::string& key, auto& into, auto read) {
@@ -65,6 +83,7 @@ void take_plain_keys(Reader& reader, Engine& engine) {
   take("host.inherited_by", engine.binding.inherited_by, core::list_option);
   take("config_flags", engine.config_flags, core::list_option);
   take("immovable_with", engine.immovable_with, core::list_option);
+  take_part_signs(options, engine.parts);
   take("loads_on_demand", engine.loads_on_demand, core::flag_option);
   take("judge_by_work", engine.judges_work, core::flag_option);
   take("paths", engine.paths, core::list_option);
@@ -131,6 +150,18 @@ const std::vector<core::OptionSpec>& profile_keys() {
       texts("immovable_with", "each `--flag` or `--flag=VALUE` with which `--in-place` refuses"),
       texts("certificate.flags", "the flags that turn on HTTPS, which `--in-place` refuses"),
       {.name = "certificate.variable", .doc = "the variable that does"},
+      texts("parts.count_flags", "the flags that set the number of hosts of one model"),
+      texts("parts.rank_flags", "the flags that set a host's rank; the head's is 0"),
+      texts("parts.head_flags", "the flags that name the head's host"),
+      texts("parts.separate_with", "each `--flag` with which every rank is a node of its own"),
+      texts("parts.workers_flags", "the flags that list its workers, as HOST:PORT with commas"),
+      {.name = "parts.workers_variable", .doc = "the variable that does"},
+      texts("parts.worker_commands", "the program of such a worker"),
+      texts("parts.worker_port_flags", "the flags that set a worker's port"),
+      port("parts.worker_port", false, "a worker's port without those"),
+      texts("parts.ray_with", "each `--flag=VALUE` with which it computes in Ray"),
+      texts("parts.ray_commands", "the program that Ray runs on each host"),
+      texts("parts.ray_head_flags", "that program's flags that name Ray's head, as HOST:PORT"),
       flag("loads_on_demand", "it loads the model that a request names"),
       flag("judge_by_work", "the default of that key for its services"),
       {.name = "paths", .type = OptionType::Path, .list = true, .doc = "added to `traffic.paths`"},
@@ -169,6 +200,11 @@ void parse_engine(Section& section, const Value& item, const std::string& path) 
 }
 
 bool Engine::is_started_by(std::string_view program, std::string_view argument) const {
+  return is_one_of(commands, program, argument);
+}
+
+bool is_one_of(const std::vector<std::string>& commands, std::string_view program,
+               std::string_view argument) {
   const std::string name = lower_case(std::string(program.substr(program.rfind('/') + 1)));
   return std::ranges::any_of(commands, [&](std::string_view command) {
     const std::string_view first = command.substr(0, command.find(' '));

@@ -30,6 +30,11 @@ class HostContext {
       run_program;
   /// Whether `allow.uploads` has the file. It may be empty.
   std::function<bool(const std::string& path)> may_upload;
+  /// What the commands of a node's processes show of parts beside those `listed`, as a clause. It
+  /// can block, and any thread may call it. It may be empty.
+  std::function<std::string(const std::vector<int>& pids,
+                            const std::vector<core::PartSpec>& listed)>
+      find_unlisted_parts;
 
   io::Loop& loop() const { return loop_; }
   const Settings& settings() const { return settings_; }

@@ -129,7 +129,7 @@ Status let_join(const Request& request, Backend& backend, const Done& done) {
 /// expired.
 Status add_joining_nodes(const Request& request, Backend& backend, const Done& done) {
   FETTLE_TRY(const json body, body_of(request, {"servers", "service", "new_service", "gateway",
-                                                "ports_in_use", "dry_run"}));
+                                                "ports_in_use", "workers", "part_of", "dry_run"}));
   FETTLE_TRY(const bool dry_run, flag_in(body, "dry_run"));
   const bool invited = request.visitor.invited_as.has_value();
   const auto holder = io::holder_of(request.shown.certificate);

@@ -59,13 +59,23 @@ Result<core::HostOffer> offer_in(const HostRequest& request) {
       if (!address || one.dump().size() > kTextBytesMax) {
         return fail(Code::Invalid, "a server needs an `address` as HOST:PORT, in at most 1 KiB");
       }
-      offer.servers.push_back({.address = *address,
-                               .traits = traits_in(one),
+      offer.servers.push_back(
+          {.address = *address,
+           .traits = traits_in(one),
+           .unit = one.value("unit", ""),
+           .container = one.value("container", ""),
+           .tls = one.value("tls", false),
+           .same_model = std::move(same_model),
+           .secret = one.value("secret", ""),
+           .has_parts = one.value("has_parts", false),
+           .further_parts = one.value("further_parts", std::vector<std::string>())});
+    }
+    offer.part_of = body.value("part_of", "");
+    for (const ordered_json& one : body.value("workers", std::vector<ordered_json>())) {
+      offer.workers.push_back({.engine = one.value("engine", ""),
                                .unit = one.value("unit", ""),
-                               .container = one.value("container", ""),
-                               .tls = one.value("tls", false),
-                               .same_model = std::move(same_model),
-                               .secret = one.value("secret", "")});
+                               .heads = one.value("heads", std::set<std::string>()),
+                               .ranks = one.value("ranks", std::size_t{0})});
     }
   } catch (const ordered_json::exception& wrong) {
     return fail(Code::Invalid, "the body is not valid: " + printable(wrong.what()));
@@ -103,13 +113,10 @@ std::set<std::string> member_names(const std::string& members_view) {
 std::string admission_text(const HostRequest& request, const std::string& voter,
                            const core::Admission& admission,
                            const std::vector<core::SourceFile>& before) {
-  ordered_json reply{{"member", request.member},
-                     {"voter", voter},
-                     {"from", request.caller.from},
-                     {"nodes", ordered_json::array()},
-                     {"other_nodes", ordered_json::array()},
-                     {"listeners", admission.listeners},
-                     {"files", ordered_json::array()},
+  ordered_json reply{{"member", request.member},         {"voter", voter},
+                     {"from", request.caller.from},      {"nodes", ordered_json::array()},
+                     {"parts", ordered_json::array()},   {"other_nodes", ordered_json::array()},
+                     {"listeners", admission.listeners}, {"files", ordered_json::array()},
                      {"notes", admission.notes}};
   if (request.invited_as) reply["role"] = to_string(*request.invited_as);
   std::set<std::string> placed;
@@ -123,6 +130,8 @@ std::string admission_text(const HostRequest& request, const std::string& voter,
                               {"unit", server.unit},
                               {"container", server.container}});
   }
+  for (const auto& [service, node, unit] : admission.parts)
+    reply["parts"].push_back({{"service", service}, {"node", node}, {"unit", unit}});
   for (const core::ServiceSpec& service : admission.spec.services) {
     for (const core::NodeSpec& node : service.nodes) {
       if (placed.contains(node.name) || node.follows_container) continue;

@@ -85,7 +85,7 @@ std::string subject_of(const std::string& kind) {
 
 /// One note for each text of the reading, which names its nodes between `before` and `after`.
 void add_notes(ordered_json& checks, const Backend& backend, const char* reading,
-               const std::string& before, const std::string& after) {
+               const std::string& before, const std::string& after, bool warns = false) {
   std::map<std::string, std::vector<std::string>> nodes;
   for (const std::string& node : backend.watched()) {
     for (const core::ProbeLooks& probe : backend.looks(node)) {
@@ -97,7 +97,7 @@ void add_notes(ordered_json& checks, const Backend& backend, const char* reading
     checks.push_back({{"about", core::kOwnService},
                       {"well", nullptr},
                       {"text", (before + few(names)).append(after).append(text)},
-                      {"warning", false},
+                      {"warning", warns},
                       {"pending", false}});
   }
 }
@@ -247,6 +247,10 @@ std::string with_host_limits(std::string view, const Backend& backend) {
             " is confirmed after ");
   add_notes(document["checks"], backend, core::kIdleUnknown,
             "idle processes cannot confirm a hang of ", ", so that may take minutes: ");
+  add_notes(document["checks"], backend, core::kUnlistedParts, "a repair of ",
+            " restarts only some of its parts. Run `fettle join` on each worker's host, or list "
+            "them all in `parts`: ",
+            true);
   add_notes(document["checks"], backend, core::kResetObstacle,
             "the driver may refuse to reset a GPU of ", ": ");
   return dump(document);

@@ -16,6 +16,8 @@ inline constexpr const char* kResetObstacle = "reset_obstacle";
 inline constexpr const char* kXidSource = "xid_source";
 /// Of `process`: why idle processes cannot confirm a hang.
 inline constexpr const char* kIdleUnknown = "idle_unknown";
+/// Of `process`: what shows that the node has parts which the spec does not list.
+inline constexpr const char* kUnlistedParts = "unlisted_parts";
 /// Of `process`: the limit of a spin on this host now, with its reason. Left out if it has none.
 inline constexpr const char* kSpinLimit = "spin_limit";
 /// Of `process`, and a flag: jobs have waited in the node's queue for a minute while it rests.

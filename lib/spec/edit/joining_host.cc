@@ -6,7 +6,9 @@
 #include "core/model/ip_range.h"
 #include "core/model/ports.h"
 #include "core/model/spec/gateway_watch.h"
+#include "core/model/unit_name.h"
 #include "spec/addresses.h"
+#include "spec/edit/joining_parts.h"
 #include "spec/edit/new_service.h"
 #include "spec/engines.h"
 #include "spec/parse.h"
@@ -74,6 +76,10 @@ class Admitter {
     FETTLE_CHECK(read_spec());
     for (const OfferedServer& server : offer_.servers) {
       FETTLE_CHECK(place(server));
+      FETTLE_CHECK(read_spec());
+    }
+    for (const core::OfferedWorker& worker : offer_.workers) {
+      FETTLE_CHECK(add_worker(offer_, worker, result_));
       FETTLE_CHECK(read_spec());
     }
     for (const core::ServiceSpec& service : services()) FETTLE_CHECK(share_gateway(service));
@@ -154,7 +160,7 @@ class Admitter {
   /// The spec has the server already, as a remote one or from an earlier run.
   Status complete(const core::ServiceSpec& service, const core::NodeSpec& node,
                   const OfferedServer& server) {
-    if (!node.parts.empty() || (!node.host.empty() && node.host != offer_.member)) {
+    if (!node.host.empty() && node.host != offer_.member) {
       return leave_out(server, "the spec has it as " + node.name + ", on another host.");
     }
     const Path path{"services", service.name, "nodes", node.name};
@@ -163,6 +169,10 @@ class Admitter {
       FETTLE_CHECK(set_key(result_.files, path, key, scalar(value)));
     }
     result_.nodes.push_back({service.name, node.name, server});
+    for (const core::PartSpec& part : node.parts) {
+      if (part.host == offer_.member && std::ranges::count(server.further_parts, part.unit) > 0)
+        result_.parts.push_back({service.name, node.name, part.unit});
+    }
     return {};
   }
 
@@ -249,11 +259,15 @@ class Admitter {
       });
     });
     result_.nodes.push_back({service, name, server});
+    for (const std::string& unit : server.further_parts)
+      result_.parts.push_back({service, name, unit});
     return {.name = name,
             .address = server.address,
             .host = offer_.member,
             .unit = server.container.empty() ? server.unit : "",
-            .container = server.container};
+            .container = server.container,
+            .has_parts = server.has_parts,
+            .further_parts = server.further_parts};
   }
 
   /// Empty: nothing speaks against it.
@@ -316,7 +330,7 @@ class Admitter {
 Result<Admission> admit_host(Files files, const HostOffer& offer,
                              const std::vector<std::string>& voters) {
   if (files.empty()) return fail(Code::Conflict, "there is no spec file");
-  if (offer.servers.size() > kOfferedServersMax) {
+  if (offer.servers.size() + offer.workers.size() > kOfferedServersMax) {
     return fail(Code::Invalid,
                 "a host adds at most " + std::to_string(kOfferedServersMax) + " nodes at a time");
   }
@@ -326,6 +340,8 @@ Result<Admission> admit_host(Files files, const HostOffer& offer,
         Code::Invalid,
         "a service's name has at most 63 letters, digits, '.', '_' and '-', and is not `fettle`");
   }
+  if (!std::ranges::all_of(offer.workers, core::is_valid_unit, &core::OfferedWorker::unit))
+    return fail(Code::Invalid, "a worker's `unit` is no unit and no container");
   for (const OfferedServer& server : offer.servers) {
     if (!is_wildcard(server.address.host) && !core::is_loopback(server.address.host) &&
         !core::is_hosts_own(server.address.host)) {

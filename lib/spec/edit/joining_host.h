@@ -1,6 +1,6 @@
-// What a joining host adds to the spec files: its servers as nodes, and its own gateway. The host
-// chooses no YAML and no names, and changes nothing that belongs to another member. The same offer
-// a second time adds nothing. Pure.
+// What a joining host adds to the spec files: its servers as nodes, its workers as parts, and its
+// own gateway. The host chooses no YAML and no names. Of what belongs to another member, it only
+// extends a node's `parts`. The same offer a second time adds nothing. Pure.
 #pragma once
 
 #include "core/model/spec/host_offer.h"

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/model/container_name.h"
 #include "core/model/ip_range.h"
 #include "spec/edit/yaml_edit.h"
 
@@ -177,11 +178,27 @@ std::string build_node(const NewNode& node) {
   FlowMap map;
   map.text("name", node.name);
   if (!node.follows_container) map.text("address", to_string(node.address));
-  map.text("server", node.server).text("host", node.host);
-  map.text("unit", node.unit).text("container", node.container);
+  map.text("server", node.server);
+  const std::string unit =
+      node.container.empty() ? node.unit : core::unit_of_container(node.container);
+  if (node.has_parts && !unit.empty() && !node.follows_container) {
+    std::vector<std::string> parts{build_part({node.host, unit})};
+    for (const std::string& further : node.further_parts)
+      parts.push_back(build_part({node.host, further}));
+    map.add("parts", "[" + joined(parts) + "]");
+  } else {
+    map.text("host", node.host).text("unit", node.unit).text("container", node.container);
+  }
   if (node.follows_container) map.add("port", std::to_string(node.address.port));
   if (node.is_standby) map.add("role", "standby");
   return map.yaml();
+}
+
+std::string build_part(const core::PartSpec& part) {
+  const std::string container = core::container_of(part.unit);
+  FlowMap map;
+  map.text("host", part.host).text("unit", container.empty() ? part.unit : "");
+  return map.text("container", container).list("gpus", part.gpus).yaml();
 }
 
 std::string build_tls(const NewTls& tls) {

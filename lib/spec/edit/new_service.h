@@ -37,6 +37,8 @@ struct NewNode {
   std::string container;
   bool is_standby = false;
   std::string why;
+  bool has_parts = false;                  // it is the head of a model in several parts
+  std::vector<std::string> further_parts;  // on the same host, as core::PartSpec::unit
 };
 
 struct NewGateway {
@@ -80,6 +82,8 @@ std::string usual_service_name(const core::ServerTraits& servers);
 Entry build_service(const NewService& service);
 /// The value of an item of `nodes`.
 std::string build_node(const NewNode& node);
+/// The value of an item of `parts`.
+std::string build_part(const core::PartSpec& part);
 /// The values of `tls` and `auth`.
 std::string build_tls(const NewTls& tls);
 std::string build_auth(const std::string& secret);

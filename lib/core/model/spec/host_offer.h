@@ -21,6 +21,16 @@ struct OfferedServer {
   /// By service: whether it has the same model, as far as the host could compare them.
   std::map<std::string, bool> same_model;
   std::string secret;  // the name of the API key that it accepts; empty: none is needed or known
+  bool has_parts = false;                  // it is the head of a model in several parts
+  std::vector<std::string> further_parts;  // on its host, as PartSpec::unit
+};
+
+/// A part of a model whose head is on another host.
+struct OfferedWorker {
+  std::string engine;
+  std::string unit;             // as PartSpec::unit
+  std::set<std::string> heads;  // the IP addresses at which it knows its head
+  std::size_t ranks = 0;        // of the whole model; 0: not known
 };
 
 struct HostOffer {
@@ -30,6 +40,8 @@ struct HostOffer {
   std::string new_service;  // the servers become this service, whichever other they fit
   bool gateway = false;
   std::set<std::uint16_t> ports_in_use;  // on that host, other than by its gateway
+  std::vector<OfferedWorker> workers;
+  std::string part_of;  // the node of these workers; empty: it is sought
 };
 
 struct PlacedNode {
@@ -38,12 +50,19 @@ struct PlacedNode {
   OfferedServer server;
 };
 
+struct PlacedPart {
+  std::string service;
+  std::string node;
+  std::string unit;
+};
+
 struct Admission {
   std::vector<SourceFile> files;  // all, edited or not
   Spec spec;                      // of these
   std::vector<PlacedNode> nodes;
   std::set<std::string> listeners;  // of the host's gateway
   std::vector<std::string> notes;   // what is left out and why, as sentences
+  std::vector<PlacedPart> parts;    // of the host, but for the units of its `nodes`
 };
 
 }  // namespace fettle::core
