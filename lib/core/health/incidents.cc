@@ -15,6 +15,7 @@
 #include "core/health/outages.h"
 #include "core/health/panic.h"
 #include "core/health/planned_stops.h"
+#include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/starts.h"
 #include "core/health/troubles.h"
@@ -81,6 +82,12 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
   incident.votes = votes_of(ap.state, node);
 }
 
+/// Whoever has silenced a service is at work on it, as in the trial of a new command. What fails
+/// meanwhile must not be alerted later as "keeps going down".
+bool counts_falls(const State& state, const std::string& service) {
+  return state.level < kGateOrdinaryStarts || !is_silenced(state, service);
+}
+
 /// Keeps since when the fault is as bad as it is, and how often the node went down by itself.
 void count_fall(const State& state, Incident& incident, const NodeState& node, Verdict before) {
   if (node.verdict == Verdict::Healthy) incident.fallen = false;
@@ -92,7 +99,7 @@ void count_fall(const State& state, Incident& incident, const NodeState& node, V
   if (node.verdict != Verdict::Down || incident.fallen) return;
   incident.fallen = true;
   const bool meant = kept_out_by_person(node) || is_planned_work(state, incident);
-  if (meant || is_on_trial(state, incident.node)) return;
+  if (meant || is_on_trial(state, incident.node) || !counts_falls(state, node.service)) return;
   ++incident.falls;
   if (state.level < kGateShortAlerts || !is_death(node.cause)) return;
   const bool killed = is_bad(before) && is_being_restarted(state, incident.node);
@@ -254,7 +261,7 @@ Incident& begin_outage(Applying& ap, const std::string& service, const std::stri
   incident.fault_at = WallTime{ap.state.wall.ms - incident.mttd_ms};
   incident.reason_since.reset();
   incident.planned = planned;
-  if (!planned) ++incident.falls;
+  if (!planned && counts_falls(ap.state, service)) ++incident.falls;
   incident.reason = reason;
   tell_opened(ap, incident, service + " is down: " + incident.reason + times(incident.falls));
   return incident;
@@ -482,7 +489,7 @@ void update_outage(Applying& ap, const std::string& service) {
   outage->verdict = now;
   outage->since = ap.state.now;
   if (nobody) outage->planned = is_near_planned_stop(ap.state, service, ap.state.now);
-  if (nobody && !outage->planned) ++outage->falls;
+  if (nobody && !outage->planned && counts_falls(ap.state, service)) ++outage->falls;
   note(ap, outage->id, "verdict.changed", outage->reason);
 }
 

@@ -41,6 +41,19 @@ TEST(Silence, ThatNobodyOfAServiceAnswersIsToldUnlessTheServiceItselfIsSilenced)
   }
 }
 
+TEST(Silence, FallsDuringThatOfTheServiceAreNoCrashLoopAfterIt) {
+  ToldStory story(story_spec({"a"}));
+  silences(story, "chat", minutes(2));
+  for (int i = 0; i < 4; ++i) {
+    story.dies("a");
+    story.live(seconds(10));
+    story.returns("a");
+    story.live(seconds(10));
+  }
+  story.live(minutes(10));
+  EXPECT_TRUE(story.heard.empty()) << PrintToString(story.heard);
+}
+
 TEST(Silence, OthersAreToldAsAlways) {
   ToldStory story(three_nodes());
   silences(story, "a", hours(2));
