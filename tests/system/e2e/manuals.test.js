@@ -71,7 +71,7 @@ test('the guides use only verbs and options that exist', () => {
   const sections = page('reference/commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
   const known = new Map([...sections].map(([, name, text]) => [name, text]));
   const pagesIn = (folder) => fs.readdirSync(path.join(ROOT, 'docs', folder)).map((name) => page(`${folder}/${name}`));
-  const lines = ['guide', 'operate'].flatMap(pagesIn).join('').match(/^fettled? [^#|>\n]*/gm);
+  const lines = ['guide', 'operate'].flatMap(pagesIn).join('').match(/^fettled? [^#|&>\n]*/gm);
   assert.ok(lines.length > 20);
   for (const line of lines) {
     const words = line.trim().split(/ +/);
