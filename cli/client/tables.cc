@@ -6,6 +6,8 @@
 
 #include "cli/client/node_tables.h"
 #include "cli/client/output.h"
+#include "core/model/unit_name.h"
+#include "io/loop/service.h"
 
 namespace fettle::cli {
 namespace {
@@ -106,6 +108,18 @@ void print_service(const ordered_json& service) {
   print_next_acts(service["nodes"]);
 }
 
+std::string maintained_host_text(const ordered_json& one) {
+  const std::string host = one["host"] == core::kUpUnit ? io::host_name() : cell(one["host"]);
+  const std::string until = " until " + time_cell(one["until"]);
+  const std::string waits = list_of(one["waits_for"]);
+  if (one["ended"] == true)
+    return "MAINTENANCE: host " + host + " is returning, without alerts" + until + ": " + waits;
+  return "MAINTENANCE: host " + host + until + ", by " + cell(one["by"]) +
+         (one["reason"] == "" ? "" : " (" + cell(one["reason"]) + ")") + ": " +
+         (one["work_can_begin"] == true ? "drained" : waits) +
+         ". To end it: fettle restore --host " + host;
+}
+
 }  // namespace
 
 void print_status(const ordered_json& status) {
@@ -135,6 +149,8 @@ void print_status(const ordered_json& status) {
     line("MAINTENANCE: " + cell(window["name"]) + " (" + list_of(window["nodes"]) + ") until " +
          time_cell(window["until"]));
   }
+  for (const ordered_json& one : status.value("maintained_hosts", ordered_json::array()))
+    line(maintained_host_text(one));
   for (const ordered_json& one : status.value("observing", ordered_json::array())) {
     line("observing: playbook " + cell(one["playbook"]) + " would have acted " +
          cell(one["times"]) + (one["times"] == 1 ? " time" : " times") + " since " +

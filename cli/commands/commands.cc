@@ -147,7 +147,7 @@ int tell(const Common& common, const Result<ordered_json>& answer) {
   if (common.format != Format::Table) {
     print_document(common.format, *answer);
   } else {
-    std::printf("%s\n", answer->value("message", "done").c_str());
+    line(answer->value("message", "done"));
   }
   return 0;
 }
@@ -294,10 +294,12 @@ int drain(const Common& common, const NodeOptions& options) {
 }
 
 int restore(const Common& common, const NodeOptions& options) {
+  if (!options.host.empty()) return restore_host(common, options);
   return act_on_node(common, options, "restore");
 }
 
 int maintain(const Common& common, const NodeOptions& options) {
+  if (!options.host.empty()) return maintain_host(common, options);
   Client client(common);
   ordered_json body = ordered_json::object();
   if (!options.reason.empty()) body["reason"] = options.reason;

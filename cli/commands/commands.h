@@ -39,6 +39,7 @@ struct TestOptions {
 struct NodeOptions {
   std::string node;
   std::string for_user;  // its name in messages
+  std::string host;      // in the place of a node
   std::string reason;
   bool force = false;
   bool no_wait = false;
@@ -170,6 +171,10 @@ int drain(const Common& common, const NodeOptions& options);
 int restore(const Common& common, const NodeOptions& options);
 /// Planned work: comes back once the node's last answer has ended.
 int maintain(const Common& common, const NodeOptions& options);
+/// Returns once the host is drained.
+int maintain_host(const Common& common, const NodeOptions& options);
+/// Returns once the host and its nodes serve again.
+int restore_host(const Common& common, const NodeOptions& options);
 /// Planned: one node after the other, each without a lost answer.
 int restart(const Common& common, const RestartOptions& options);
 /// Returns once the engine has been drained and stopped.

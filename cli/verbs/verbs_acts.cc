@@ -11,7 +11,7 @@ void add_acts(CLI::App& app, Chosen& chosen) {
     command->add_option("--reason", chosen.node.reason, "for the journal");
     command->add_flag("--no-wait", chosen.node.no_wait, "do not wait for the run to end");
     command->callback([&chosen, act] {
-      chosen.takes(chosen.node.node, Takes::Node);
+      if (chosen.node.host.empty()) chosen.takes(chosen.node.node, Takes::Node);
       chosen.act = [&chosen, act] { return act(chosen.common, chosen.node); };
     });
     return command;
@@ -27,11 +27,25 @@ void add_acts(CLI::App& app, Chosen& chosen) {
   drain->add_flag("--force", chosen.node.force, "ignore the service's limits");
   drain->add_option("--timeout", chosen.node.patience, "the longest wait; default 5m")
       ->type_name("DURATION");
-  on_node("restore", "return a node to traffic", cli::restore)
-      ->add_flag("--force", chosen.node.force, "even if its new version was worse");
-  on_node("maintain", "drain a node for planned work, without alerts", cli::maintain)
-      ->add_option("--for", chosen.node.length, "time limit: 30m, 2h")
+  const auto add_host = [&](CLI::App* command, const char* help) {
+    // An empty name, as from an unset variable, must not stand for the only node.
+    const auto has_name = [](const std::string& name) { return name.empty() ? "it is empty" : ""; };
+    return command->add_option("--host", chosen.node.host, help)
+        ->type_name("HOST")
+        ->check(has_name)
+        ->excludes(command->get_option("node"));
+  };
+  auto* restore = on_node("restore", "return a node to traffic", cli::restore);
+  restore->add_flag("--force", chosen.node.force, "even if its new version was worse")
+      ->excludes(add_host(restore, "end this host's maintenance, and wait until it serves"));
+  auto* maintain =
+      on_node("maintain", "drain a node or a host for planned work, without alerts", cli::maintain);
+  maintain->add_option("--for", chosen.node.length, "time limit: 30m, 2h; for a host 1h by default")
       ->type_name("DURATION");
+  maintain
+      ->add_flag("--force", chosen.node.force,
+                 "even if the cluster would lose its quorum, or a service its last node")
+      ->needs(add_host(maintain, "a member's whole host: its nodes, gateway and leadership"));
 
   const auto on_run = [&](const char* name, const char* help, auto act) {
     auto* command = app.add_subcommand(name, help);

@@ -271,6 +271,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
     view.downtime = gateway_downtime(survey);
+    view.left_until = watched.gateway->left_until();
     const directors::ServiceList& list = watched.gateway->list();
     watched.requests.record().parts.take_models(list.models, list.loaded);
   }

@@ -68,6 +68,8 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   config.health_path = watch.health_path;
   config.engine = watch.engine;
   config.posts_are_work = watch.judges_work;
+  config.maintained_until_ms = static_cast<std::uint64_t>(watch.maintained_until.ms);
+  config.leaves_within = watch.leaves_within;
   config.continuation = continuation.value_or(saved.continuation);
   config.proof_ended = continuation ? proof_ended : saved.proof_ended;
   std::map<std::string, const gateway::ServerConfig*> known;

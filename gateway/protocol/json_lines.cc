@@ -62,7 +62,8 @@ void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("proven", v.continuation.proven), f("proof_ended", v.proof_ended), f("servers", v.servers);
   f("wait_is_fixed", v.wait_is_fixed), f("engine", v.engine), f("keep_alive", v.keep_alive);
   f("transparent", v.transparent), f("also_listen", v.also_listen);
-  f("posts_are_work", v.posts_are_work);
+  f("posts_are_work", v.posts_are_work), f("maintained_until_ms", v.maintained_until_ms);
+  f("leaves_within_us", v.leaves_within);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }
@@ -121,7 +122,7 @@ void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
   f("running", v.running), f("requests", v.requests), f("saved", v.saved), f("lost", v.lost);
   f("waiting", v.waiting), f("refused", v.refused), f("config", v.config);
-  f("traffic", v.traffic);
+  f("traffic", v.traffic), f("left_until_ms", v.left_until_ms);
 }
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);

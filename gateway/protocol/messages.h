@@ -93,6 +93,9 @@ struct ServiceConfig {
   bool transparent = false;
   std::vector<std::string> also_listen;  // they stand for `listen`
   bool posts_are_work = false;           // see as_work()
+  /// The gateway's host is in maintenance until this Unix time (rules/departure.h); 0: it is not.
+  std::uint64_t maintained_until_ms = 0;
+  Duration leaves_within{0};  // then: how long the gateway waits for an idle moment
   friend bool operator==(const ServiceConfig&, const ServiceConfig&) = default;
 };
 
@@ -135,7 +138,7 @@ struct Suspicions {
   bool recovering = false;             // a restart, a start or a standby is on its way
   /// While `recovering`: how long the whole repair is expected to take. Nothing: it is not known.
   std::optional<Duration> repair_takes;
-  bool stopped = false;               // by `fettle stop`, so no request waits for a server
+  bool stopped = false;               // on purpose, so no request waits for a server
   std::optional<Duration> starts_in;  // while `stopped`; nothing: it is not known
   /// By server, for those that load models on demand: the ones in memory, or on their way there.
   std::map<std::string, std::vector<std::string>> loaded;
@@ -246,6 +249,8 @@ struct ServiceStatus {
   /// By name_of(RefusalReason). Those for a shortage are also in `requests` and `lost`.
   std::map<std::string, std::uint64_t> refused;
   std::optional<ServiceTraffic> traffic;  // release 0.3.0 has none
+  /// ServiceConfig::maintained_until_ms once the gateway has left its address, and else 0.
+  std::uint64_t left_until_ms = 0;
 };
 
 struct Reply {

@@ -179,7 +179,8 @@ void ClientConnection::head(const ResponseHead& head) {
   const bool unframed = !head.length && !is.no_body;
   is.chunked = unframed && !is.is_http_1_0;
   const bool unread_body = reads_ == Reads::Body && is.has_body;
-  if (unread_body || side_.last_idle || (unframed && is.is_http_1_0)) is.keep_alive = false;
+  if (unread_body || side_.closes_idle_after() || (unframed && is.is_http_1_0))
+    is.keep_alive = false;
   const std::string_view kept = is.is_http_1_0 ? "keep-alive" : "";
   side_.output.write(stream_, [&](std::string& out) {
     write_response(head, is.chunked, is.keep_alive ? kept : "close", out);
@@ -284,6 +285,13 @@ void ClientConnection::abort() {
   close();
 }
 
+void ClientConnection::break_off() {
+  if (closed_ || reads_ == Reads::NoMore) return;
+  if (reads_ == Reads::Nothing || (reads_ == Reads::Later && present_.responded)) return shut();
+  if (intake_ && !present_.responded) intake_->client_left();
+  abort();
+}
+
 void ClientConnection::close() {
   if (std::exchange(closed_, true)) return;
   if (intake_ && !present_.responded) intake_->client_left();
@@ -313,7 +321,8 @@ void ClientConnection::check_times(Time now) {
   if (at_rest && stream_.backlog() > 0) reads_since_ = now;
   const Duration age = now - reads_since_;
   if (reads_ == Reads::NoMore && age >= kLingerFor) return close();
-  if (reads_ == Reads::Nothing && age >= side_.last_idle.value_or(kClientIdleMax)) return close();
+  if (reads_ == Reads::Nothing && age >= side_.closes_idle_after().value_or(kClientIdleMax))
+    return close();
   const bool stalls = !upload_held_ && now - received_at_ >= kClientStallMax;
   const Duration upload_within =
       intake_ && intake_->is_transparent() ? kRequestWithin : kUploadWithin;

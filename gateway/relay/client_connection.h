@@ -36,6 +36,12 @@ struct ClientSide {
   std::unordered_set<ClientConnection*> timed;
   /// Those between two requests, the longest idle first.
   std::set<std::pair<Time, ClientConnection*>> idle;
+
+  /// How long an idle connection lasts while none is kept after a response; nothing: they are kept.
+  [[nodiscard]] std::optional<Duration> closes_idle_after() const {
+    const bool leaves = services.departure.phase() == Departure::Phase::AwaitsIdle;
+    return leaves ? std::optional<Duration>(std::chrono::seconds(1)) : last_idle;
+  }
 };
 
 // NOLINTNEXTLINE(misc-multiple-inheritance): only enable_shared_from_this has state
@@ -54,6 +60,8 @@ class ClientConnection final : public ClientPort,
   /// Responds without reading the request to its end, and closes. It counts that.
   void reject(const Refusal& refusal, RefusalReason why);
   void check_times(Time now);
+  /// Resets the connection, unless it has its response.
+  void break_off();
   [[nodiscard]] bool has_written_all() const { return stream_.backlog() == 0; }
 
  private:

@@ -1,5 +1,10 @@
 #include "gateway/relay/front.h"
 
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
 #include <utility>
 
 #include "core/model/model.h"
@@ -11,6 +16,15 @@ namespace {
 constexpr int kAcceptBacklog = 4096;
 /// A client that has paused for so long is unlikely to send just as its connection is closed.
 constexpr Duration kGivesWayAfter = std::chrono::seconds(1);
+
+/// The kernel drops a packet whose TTL is below the socket's minimum, so the client repeats it. A
+/// closed port would refuse it, and newer kernels keep socket filters to privileged processes.
+void ignore_connections(int listener, bool ignores) {
+  constexpr int kHighestTtl = 255;
+  const int ttl = ignores ? kHighestTtl : 0;
+  setsockopt(listener, IPPROTO_IP, IP_MINTTL, &ttl, sizeof ttl);
+  setsockopt(listener, IPPROTO_IPV6, IPV6_MINHOPCOUNT, &ttl, sizeof ttl);  // fails for IPv4
+}
 
 }  // namespace
 
@@ -64,6 +78,7 @@ Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
   } else {
     FETTLE_CHECK(listener->listen_tcp(*parse_listen(listen), on_accept));
   }
+  ignore_connections(listener->tcp_descriptor(), is_handing_over());  // it may be inherited so
   io::store_socket(listen, listener->tcp_descriptor());
   return listener;
 }
@@ -98,6 +113,7 @@ void Front::accept(const std::string& listen, uv_stream_t* listener) {
   const bool gets_response = !why || side_.descriptors.can_refuse();
   auto client = std::make_shared<ClientConnection>(side_, listen, why ? Use::Refused : Use::Client);
   client->accept(listener);
+  if (is_handing_over()) return;  // it came just too late, and would lose its address
   if (!gets_response) {
     const bool lacks_memory = why == RefusalReason::NoMemory;
     side_.services.count_refusal(listen, lacks_memory ? *why : RefusalReason::ConnectionReset);
@@ -125,6 +141,31 @@ void Front::listen_again(OpenSockets sockets) {
   side_.last_idle.reset();
   inherited_ = std::move(sockets);
   follow_services();
+}
+
+bool Front::is_handing_over() const {
+  return side_.services.departure.phase() == Departure::Phase::HandsOver;
+}
+
+bool Front::has_queued_client() const {
+  return std::ranges::any_of(listeners_, [](const auto& one) {
+    pollfd socket{.fd = one.second ? (*one.second)->tcp_descriptor() : -1, .events = POLLIN};
+    return poll(&socket, 1, 0) > 0;
+  });
+}
+
+void Front::follow_maintenance(bool older_runs) {
+  const bool was_handing_over = is_handing_over();
+  const bool awaits = side_.services.departure.phase() == Departure::Phase::AwaitsIdle;
+  const bool is_idle = awaits && !older_runs && !has_clients() && !has_queued_client();
+  if (side_.services.follow_maintenance(!is_idle)) {
+    log_line("maintenance: no idle moment has come, so the running requests get an error");
+    for (const auto& [address, client] : clients_) client->break_off();
+  }
+  if (is_handing_over() == was_handing_over) return;
+  for (const auto& [listen, listener] : listeners_) {
+    if (listener) ignore_connections((*listener)->tcp_descriptor(), is_handing_over());
+  }
 }
 
 void Front::check_times(Time now) {

@@ -33,6 +33,9 @@ class Front final : public Pinned {
   /// Undoes that.
   void listen_again(OpenSockets sockets);
   void check_times(Time now);
+  /// Every kTick: carries out the departure (rules/departure.h). `older_runs`: an older process
+  /// still has clients.
+  void follow_maintenance(bool older_runs);
   [[nodiscard]] bool has_clients() const { return !clients_.empty(); }
 
  private:
@@ -41,6 +44,8 @@ class Front final : public Pinned {
   void accept(const std::string& listen, uv_stream_t* listener);
   [[nodiscard]] std::optional<RefusalReason> why_no_room() const;
   bool close_idle_client();
+  [[nodiscard]] bool is_handing_over() const;
+  [[nodiscard]] bool has_queued_client() const;
 
   ClientSide side_;
   OpenSockets inherited_;

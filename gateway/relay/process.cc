@@ -236,6 +236,7 @@ void Process::tick() {
   const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
   if (is_child_) newer_.open(to_line(Follow{true, static_cast<std::uint64_t>(getpid())}));
   services_.tick();
+  front_.follow_maintenance(!older_.empty());
   if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
   if (now >= next_second_ || phase_ == Phase::Stopping) {
     next_second_ = now + std::chrono::seconds(1);

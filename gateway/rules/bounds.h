@@ -128,6 +128,10 @@ inline constexpr int kPeerMayBeSlower = 3;
 /// A peer refutes a run with so many other tokens.
 inline constexpr std::int64_t kOpinionTokens = 16;
 
+/// keepalived needs two failed checks, and its peer the greater part of a second. A client repeats
+/// its first packet after 1, 3 and 7 s.
+inline constexpr core::Duration kAddressMovesWithin = std::chrono::seconds(6);
+
 /// After SIGTERM.
 inline constexpr core::Duration kFinishWithin = std::chrono::seconds(30);
 

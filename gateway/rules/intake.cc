@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "core/model/doctors_mark.h"
+#include "core/model/ip_range.h"
 #include "gateway/formats/json_spans.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/forwarding.h"
@@ -88,7 +89,14 @@ void Intake::begin() {
   const std::vector<Service*> services = services_.at(listener_);
   const RequestHead& head = request_->head;
   is_transparent_ = services.size() == 1 && services.front()->config()->transparent;
-  if (head.path() == "/health" && (head.method == "GET" || head.method == "HEAD")) {
+  const bool reads = head.method == "GET" || head.method == "HEAD";
+  if (reads && head.path() == kReadyPath) {
+    if (core::is_loopback(head.peer)) services_.departure.note_follower();
+    if (!services_.departure.is_ready()) return refuse_with(refusal_for_maintenance());
+    request_.reset();
+    return respond(client_, status::kOk, R"({"status":"ready"})");
+  }
+  if (reads && head.path() == "/health") {
     if (std::ranges::none_of(services, [](const Service* one) { return one->pool.has_usable(); })) {
       return refuse_with(services.size() == 1 ? services.front()->refusal(Lost::NoServer)
                                               : refusal_for(Lost::NoServer));

@@ -48,6 +48,11 @@ Refusal refusal_for_memory() {
   return {status::kUnavailable, "no_memory", "The gateway is short of memory."};
 }
 
+Refusal refusal_for_maintenance() {
+  return {status::kUnavailable, "maintenance",
+          "This gateway's host is in maintenance. Send the request again."};
+}
+
 Refusal refusal_for_stop(std::optional<Duration> starts_in) {
   Refusal refusal{status::kUnavailable, "stopped", "An operator has stopped this server.", {}};
   if (!starts_in) return refusal;

@@ -19,6 +19,8 @@ struct Refusal {
 
 Refusal refusal_for(Lost why);
 Refusal refusal_for_memory();
+/// The gateway's host is in maintenance.
+Refusal refusal_for_maintenance();
 /// An operator has stopped the service. `starts_in`: nothing if its end is not known.
 Refusal refusal_for_stop(std::optional<Duration> starts_in);
 

@@ -233,7 +233,13 @@ Time Service::waits_until(Time since) const {
   return since + std::max(wait, std::min(with_margin, kRepairAwaitedMax));
 }
 
+bool Service::is_maintained() const {
+  return config_->maintained_until_ms != 0 &&
+         std::cmp_less(outside_.wall_now().ms, config_->maintained_until_ms);
+}
+
 Refusal Service::refusal(Lost why) const {
+  if (why == Lost::Shutdown && is_maintained()) return refusal_for_maintenance();
   return why == Lost::NoServer && stopped_ ? refusal_for_stop(starts_in_) : refusal_for(why);
 }
 

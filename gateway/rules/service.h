@@ -41,6 +41,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   void count(RequestResult result, std::string_view reason);
   void tick();
   [[nodiscard]] bool is_idle() const { return exchanges_.empty(); }
+  /// The gateway's host is in maintenance. That expires also without fettled.
+  [[nodiscard]] bool is_maintained() const;
   /// A server's state has changed, so the queue is served when the events at hand are done.
   void wake();
 

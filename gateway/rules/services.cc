@@ -110,6 +110,8 @@ Status Services::carry_out(const Survey& order, Reply& reply) {
   FETTLE_TRY(const Service* service, find(order.service));
   reply.status = service->status(order.traffic);
   if (order.config) reply.status->config = *service->config();
+  if (departure.phase() == Departure::Phase::Left)
+    reply.status->left_until_ms = service->config()->maintained_until_ms;
   const Refusals& refusals = refusals_[order.service];
   reply.status->refused = refusals.by_reason;
   reply.status->requests += refusals.requests;
@@ -194,6 +196,16 @@ void Services::tick() {
   for (const auto& one : std::vector(waiting_)) {
     if (const auto retry = one.lock()) (*retry)();
   }
+}
+
+bool Services::follow_maintenance(bool has_clients) {
+  std::optional<Duration> within;
+  for (const auto& [name, service] : services_) {
+    if (service->is_maintained()) within = service->config()->leaves_within;
+  }
+  if (!departure.tick(within, !has_clients, now())) return false;
+  fail_all(Lost::Shutdown);
+  return true;
 }
 
 void Services::fail_all(Lost why) {

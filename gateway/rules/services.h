@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "gateway/protocol/refusal_reason.h"
+#include "gateway/rules/departure.h"
 #include "gateway/rules/kept.h"
 #include "gateway/rules/service.h"
 
@@ -37,6 +38,9 @@ class Services final : public Pinned {
 
   /// Every kTick.
   void tick();
+  /// Every kTick. `has_clients`: a connection is open. True: the host's maintenance has found no
+  /// idle moment and has failed the requests, so the caller ends the other connections.
+  bool follow_maintenance(bool has_clients);
   void fail_all(Lost why);
   [[nodiscard]] bool is_idle() const;
   [[nodiscard]] Kept kept() const { return Kept(memory_); }
@@ -56,6 +60,8 @@ class Services final : public Pinned {
   /// Returns that service's name; empty: the listener has none.
   std::string count_refusal(const std::string& listener, RefusalReason why,
                             bool had_service = false);
+
+  Departure departure;
 
  private:
   struct Refusals {

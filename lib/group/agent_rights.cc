@@ -48,6 +48,16 @@ std::optional<TrafficOrder> traffic_order_in(const wire::Frame& frame) {
   return std::nullopt;
 }
 
+/// An order to begin or to end the maintenance of that host, without force.
+bool is_for_own_host(const wire::Frame& frame, const std::string& agent) {
+  const auto* forward = std::get_if<wire::Forward>(&frame);
+  if (forward == nullptr) return false;
+  if (const auto* one = std::get_if<core::command::MaintainHost>(&forward->command))
+    return one->host == agent && !one->force;
+  const auto* one = std::get_if<core::command::RestoreHost>(&forward->command);
+  return one != nullptr && one->host == agent;
+}
+
 /// For an agent that `agents_may_write` does not name.
 Status check_own_node(const core::State& state, const std::string& agent,
                       const wire::Frame& frame) {
@@ -57,6 +67,7 @@ Status check_own_node(const core::State& state, const std::string& agent,
                                    "Ask a voter, or add `agents_may_write: [" +
                                    agent + "]` under `cluster` in the voters' files");
   };
+  if (is_for_own_host(frame, agent)) return {};
   const auto order = traffic_order_in(frame);
   if (!order) return refuse("");
   if (order->force) return refuse("--force is not allowed here: ");

@@ -26,6 +26,7 @@ class Distress {
   void worsen(core::Time now);
   /// The message that is due, with one of the two texts. Without a route it names no receiver.
   Sending take(const core::Spec& spec, std::string trouble, std::string over);
+  bool is_firing() const { return message_.status == core::AlertStatus::Firing; }
   bool is_own(const std::string& key) const { return key.starts_with(prefix_); }
   void finished(core::Time now, const core::command::AlertFinished& finished);
 

@@ -6,6 +6,7 @@
 #include "core/health/director_hosts.h"
 #include "core/model/spec/gateway_watch.h"
 #include "core/paging/outbox.h"
+#include "core/state/maintained_hosts.h"
 
 namespace fettle::group {
 namespace {
@@ -40,7 +41,7 @@ bool has_one_voter(const core::State& state) {
 }  // namespace
 
 wire::Fallback fallback_of(const core::State& state, const std::string& agent) {
-  wire::Fallback fallback;
+  wire::Fallback fallback{.leaderless_until = core::leaderless_until(state)};
   bool has_gateway = false;
   for (const core::ServiceSpec& service : state.spec.services) {
     if (service.traffic.kind != core::kGatewayKind || !core::has_director(state, service, agent))

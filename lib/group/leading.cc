@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/driver/level_policy.h"
+#include "core/state/maintained_hosts.h"
 #include "group/voter.h"
 
 namespace fettle::group {
@@ -132,9 +133,23 @@ void Voter::hand_over(const std::function<void()>& done) {
   transfer("", [done](const Result<core::ClientAnswer>&) { done(); });
 }
 
+/// It asks its peers in turn, since one may not take over.
+void Voter::hand_over_for_maintenance() {
+  constexpr core::Duration kAgainAfter = std::chrono::seconds(2);
+  const core::State& state = engine_.state();
+  if (core::maintenance_of(state, self()) == nullptr || host_.now() < hands_over_at_) return;
+  const std::vector<std::string> peers = core::voters_beside(state, self());
+  if (peers.empty()) return;
+  hands_over_at_ = host_.now() + kAgainAfter;
+  const std::string& peer = peers[hand_overs_++ % peers.size()];
+  host_.log(Level::Info, "leader.hands_over: this host is in maintenance, and asks " + peer);
+  transfer(peer, [](const Result<core::ClientAnswer>&) {});
+}
+
 void Voter::tend_health(core::Duration lag, std::optional<core::Duration> write) {
   if (!leads()) return limping_.forget();
   if (raft::voters_of(raft_.configuration()).size() < 2) return;
+  hand_over_for_maintenance();
   if (!limping_.look(host_.now(), lag, write, patience())) return;
   host_.log(Level::Warn, "leader.limps: its loop or disk took up to " +
                              core::to_string(std::max(lag, write.value_or(core::Duration{0}))) +

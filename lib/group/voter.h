@@ -143,6 +143,7 @@ class Voter {
   void confirm_read(std::uint64_t token);
   void ask_new_leader();
   void read_done(const raft::ReadDone& read);
+  void hand_over_for_maintenance();
   void transferred(const raft::Transferred& transferred);
   void read_anew(core::Command command, const WriteDone& done,
                  std::function<void(core::Command)> then);
@@ -242,6 +243,8 @@ class Voter {
   ToldWatches told_watches_;
   Callers callers_;
   Limping limping_;
+  core::Time hands_over_at_;  // for a maintenance, no sooner than then
+  std::size_t hand_overs_ = 0;
   std::string takeover_notice_;
   std::map<std::string, core::Time> peers_heard_;  // their newest frames, while these are recent
 

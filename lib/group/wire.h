@@ -150,6 +150,7 @@ struct Fallback {
   /// In the order in which they are tried. Empty if another voter would be left to alert.
   std::vector<core::ReceiverSpec> receivers;
   std::set<std::string> spare;  // nodes that are out of traffic, and may serve if no other can
+  core::WallTime leaderless_until{};  // as planned (core/state/maintained_hosts.h)
 };
 /// To an agent: all that it is to look at, as of the entry at `index`.
 struct Watches {
@@ -277,6 +278,7 @@ void fields(Archive& ar, Applied& v) {
 template <typename Archive>
 void fields(Archive& ar, Fallback& v) {
   ar(v.receivers, v.spare);
+  since(ar, core::kGateHostMaintenance, v.leaderless_until);
 }
 template <typename Archive>
 void fields(Archive& ar, Watches& v) {

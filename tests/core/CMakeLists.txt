@@ -11,7 +11,7 @@ set(stories
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies
   repair/at_hand repair/diversions repair/drift repair/entangled repair/exec_run_story
-  repair/in_place repair/slow_restart repair/stops
+  repair/host_maintenance repair/in_place repair/slow_restart repair/stops
   repair/memory repair/menders repair/observe_mode repair/orders repair/parts repair/planned
   repair/repair repair/restart repair/rollback repair/rules repair/rungs repair/runs
   repair/next/starts

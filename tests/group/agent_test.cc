@@ -82,6 +82,11 @@ TEST(AgentThatMayNotWrite, TakesOnlyItsOwnNodesOutAndBackAndNeverByForce) {
   EXPECT_TRUE(refusal(command::Isolate{.node = "b", .force = true}).starts_with("--force"));
   EXPECT_TRUE(refusal(command::Restore{.node = "b", .force = true}).starts_with("--force"));
   EXPECT_TRUE(refusal(command::Restart{.names = {"b"}}).contains("may only read"));
+  EXPECT_EQ(refusal(command::MaintainHost{.host = "gpu2"}), "");
+  EXPECT_EQ(refusal(command::RestoreHost{.host = "gpu2"}), "");
+  EXPECT_NE(refusal(command::MaintainHost{.host = "m1"}), "");
+  EXPECT_NE(refusal(command::RestoreHost{.host = "m1"}), "");
+  EXPECT_NE(refusal(command::MaintainHost{.host = "gpu2", .force = true}), "");
 }
 
 TEST(AgentWithAGateway, GetsTheReceiversOnlyIfNoVoterWouldBeLeftToAlert) {

@@ -201,6 +201,10 @@ inline EngineStory whole_story() {
     story.tell(command::Start{"a", "ann", "the new driver is there"});
     story.tell(command::Stop{"b", std::chrono::hours(1), true, false, "ann", "a new driver"});
   }
+  if (EngineStory::level >= kGateHostMaintenance) {
+    story.tell(command::MaintainHost{"m3", std::chrono::hours(2), true, "ann", "a new kernel"});
+    story.tell(command::RestoreHost{"m1", "ann", "the new kernel runs"});
+  }
   tell_of_hash(story);
   return story;
 }

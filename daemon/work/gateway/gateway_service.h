@@ -64,6 +64,11 @@ class GatewayService {
 
   [[nodiscard]] const std::string& name() const { return director_.name(); }
   [[nodiscard]] bool responds() const { return responds_; }
+  /// As DirectorView has it.
+  [[nodiscard]] core::WallTime left_until() const {
+    const std::optional<gateway::ServiceStatus>& status = director_.last_reply().status;
+    return {responds_ && status ? static_cast<std::int64_t>(status->left_until_ms) : 0};
+  }
   /// Adds its lines for `fettle doctor`.
   void describe(api::RequestsHeard& heard) const;
   /// Nothing: the gateway does not respond.

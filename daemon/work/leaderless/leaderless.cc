@@ -72,7 +72,9 @@ void Leaderless::tick() {
   if (on_its_own) view = OwnView(watches_, spare_, repair_.view(), host_.sights());
   host_.steer(view);
   if (alerts_ && fallback_) {
-    const bool led = !lasts || !fallback_->has_gateway;
+    const bool is_planned = io::Loop::wall_now() < fallback_->told.leaderless_until &&
+                            view.faults().empty() && !alerts_->is_firing();
+    const bool led = !lasts || !fallback_->has_gateway || is_planned;
     if (const auto sending = alerts_->due(io::Loop::now(), led, *fallback_, view)) send(*sending);
   }
   view_ = on_its_own ? std::optional(std::move(view)) : std::nullopt;

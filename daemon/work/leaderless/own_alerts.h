@@ -31,6 +31,7 @@ class OwnAlerts {
   void finished(core::Time now, const core::command::AlertFinished& how) {
     distress_.finished(now, how);
   }
+  [[nodiscard]] bool is_firing() const { return distress_.is_firing(); }
   /// For the body of a webhook.
   [[nodiscard]] const core::State& state() const { return state_; }
 

@@ -25,7 +25,8 @@ OwnView::OwnView(const std::vector<core::DirectorWatch>& watches,
 void OwnView::add_repairs(const core::State& own) {
   repairs_ = core::own_repairs_in_words(own);
   for (const auto& [name, node] : own.nodes) {
-    if (core::spec_of(own, name)->host != own.on_its_own.value().host || !core::is_unfit(node))
+    if (core::spec_of(own, name)->host != own.on_its_own.value().host || !core::is_unfit(node) ||
+        node.admin == core::Admin::Maintenance)
       continue;
     const core::NextAct next = core::next_act(own, name);
     if (next.at != core::kNever) returning_.insert(name);

@@ -70,6 +70,7 @@ function notices(app) {
     some(fleet.silences, (one) => notice('idle', 'Silenced', [one.name, term(one)])),
     some(fleet.maintenance.filter((one) => one.until), (one) =>
       notice('idle', 'Maintenance', [few(one.nodes), term(one)])),
+    some(fleet.maintained_hosts, (one) => notice('idle', 'Maintenance', [`host ${one.host}`, term(one)])),
     some(fleet.notes, (note) => notice('idle', 'Note', prose(note))));
 }
 

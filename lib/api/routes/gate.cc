@@ -42,7 +42,8 @@ core::ApiRole role_needed(const std::string& method, const std::string& path) {
       {"trends", {Viewer, Admin}},         {"unfreeze", {Viewer, Operator}},
       {"whoami", {Viewer, Admin}},         {"accept", {Viewer, Operator}},
       {"traffic", {Viewer, Admin}},        {"requests", {Viewer, Operator}},
-      {"stop", {Viewer, Operator}},        {"start", {Viewer, Operator}}};
+      {"stop", {Viewer, Operator}},        {"start", {Viewer, Operator}},
+      {"hosts", {Viewer, Operator}}};
   const bool reads = method == "GET" || method == "HEAD";
   const std::vector<std::string> parts = parts_of(path);
   if (parts.empty() || parts[0] != "v1") return reads ? None : Admin;  // page, health, metrics

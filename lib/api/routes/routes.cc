@@ -77,6 +77,22 @@ Result<core::Command> node_command(const Request& request, const std::string& no
   return fail(Code::NotFound, "no such path");
 }
 
+Result<core::Command> host_command(const Request& request, const std::string& host,
+                                   const std::string& verb) {
+  if (verb == "maintain") {
+    FETTLE_TRY(const json body, body_of(request, {"for", "reason", "force"}));
+    core::command::MaintainHost order{.host = host, .by = request.visitor.name};
+    FETTLE_TRY(order.length, length_in(body));
+    FETTLE_TRY(order.force, flag_in(body, "force"));
+    FETTLE_TRY(order.reason, text_in(body, "reason"));
+    return order;
+  }
+  if (verb != "restore") return fail(Code::NotFound, "no such path");
+  FETTLE_TRY(const json body, body_of(request, {"reason"}));
+  FETTLE_TRY(std::string reason, text_in(body, "reason"));
+  return core::command::RestoreHost{host, request.visitor.name, std::move(reason)};
+}
+
 Result<core::Command> run_command(const Request& request, const std::string& id,
                                   const std::string& verb) {
   const bool waits = verb == "approve" || verb == "resume";
@@ -243,6 +259,10 @@ void post(const Request& request, Backend& backend, const std::vector<std::strin
   if (parts.size() == 4 && parts[0] == "v1" && parts[1] == "nodes") {
     return write_or_refuse(request, backend, node_command(request, parts[2], parts[3]),
                            std::move(done), run_answer);
+  }
+  if (parts.size() == 4 && parts[0] == "v1" && parts[1] == "hosts") {
+    return write_or_refuse(request, backend, host_command(request, parts[2], parts[3]),
+                           std::move(done), message_view);
   }
   if (parts.size() == 4 && parts[0] == "v1" && parts[1] == "runs") {
     return write_or_refuse(request, backend, run_command(request, parts[2], parts[3]),

@@ -144,6 +144,8 @@ class Doctor {
   void stops(const core::ServiceSpec& service) {
     for (const core::NodeSpec& spec : service.nodes) {
       const core::NodeState& node = state_.nodes.at(spec.name);
+      if (node.work && node.work->of_host)
+        add_problem(false, spec.name + " is in maintenance: " + node.work->reason);
       if (!node.stop) continue;
       add_problem(false, (service.nodes.size() == 1 ? "it" : spec.name) + " is " +
                              core::operator_stop_in_words(state_, node) + ". " +

@@ -27,7 +27,7 @@ void take_nodes(const State& from, State& to) {
        &State::deaf, &State::lost, &State::joined, &State::observed, &State::silences,
        &State::windows, &State::rollouts, &State::drills, &State::doubts, &State::canary_deaths,
        &State::diversions, &State::agreements, &State::replicas, &State::newcomers,
-       &State::planned_stops);
+       &State::planned_stops, &State::maintained, &State::learners);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "api/views/rollout_views.h"
 #include "api/views/unknown_servers.h"
 #include "core/cluster/lease.h"
+#include "core/health/history.h"
 #include "core/health/outage_reports.h"
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
@@ -18,6 +19,7 @@
 #include "core/planned/new_version.h"
 #include "core/planned/rollouts.h"
 #include "core/repair/diversions.h"
+#include "core/repair/host_maintenance.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/restarts.h"
 #include "core/repair/stops/operator_stop.h"
@@ -25,6 +27,7 @@
 #include "core/repair/weigh.h"
 #include "core/state/hold.h"
 #include "core/state/in_place.h"
+#include "core/state/maintained_hosts.h"
 #include "core/state/planned_facts.h"
 #include "spec/advised_commands.h"
 
@@ -181,6 +184,28 @@ ordered_json awaiting_view(const core::State& state) {
   return list;
 }
 
+ordered_json maintained_hosts_view(const Snapshot& snapshot) {
+  const core::State& state = *snapshot.state;
+  ordered_json list = ordered_json::array();
+  for (const auto& [host, order] : state.maintained) {
+    std::vector<std::string> waits = core::maintenance_waits_for(state, host);
+    if (!order.ended && snapshot.group.leader == host && !core::voters_beside(state, host).empty())
+      waits.push_back(host + " still leads the cluster");
+    list.push_back({{"host", host},
+                    {"since", to_string(order.since)},
+                    {"until", to_string(order.until)},
+                    {"by", order.by},
+                    {"reason", order.reason},
+                    {"ended", order.ended},
+                    {"nodes", order.nodes},
+                    {"work_can_begin", !order.ended && waits.empty()},
+                    {"waits_for", waits},
+                    {"undrained", core::undrained_nodes(state, host)},
+                    {"drain_timeout_ms", core::to_ms(core::host_drain_timeout(state, host))}});
+  }
+  return list;
+}
+
 }  // namespace
 
 ordered_json status_view(const Snapshot& snapshot) {
@@ -222,6 +247,7 @@ ordered_json status_view(const Snapshot& snapshot) {
           {"freezes", std::move(freezes)},
           {"silences", silences_view(state)},
           {"maintenance", maintenance_view(state)},
+          {"maintained_hosts", maintained_hosts_view(snapshot)},
           {"observing", observing_view(state)},
           {"awaiting", awaiting_view(state)},
           {"rollouts", open_rollouts_view(state)},
@@ -283,6 +309,8 @@ std::vector<core::Hold> person_holds(const core::State& state, const std::string
   if (node.stop) return {{core::Rule::Person, "`fettle stop` is in force"}};
   if (node.intended_stop)
     return {{core::Rule::Person, "it was stopped as intended, so nobody is alerted"}};
+  if (node.work && node.work->of_host)
+    return {{core::Rule::Person, node.work->reason + ": it ends with that host's maintenance"}};
   if (node.work && node.work->until_restored)
     return {{core::Rule::Person, node.work->reason + ": it lasts until `fettle restore`",
              node.work->until}};

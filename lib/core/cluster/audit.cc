@@ -21,6 +21,8 @@ struct AsTyped {
   Text operator()(const command::Isolate& c) const { return "isolate " + c.node; }
   Text operator()(const command::Restore& c) const { return "restore " + c.node; }
   Text operator()(const command::Maintain& c) const { return "maintain " + c.node; }
+  Text operator()(const command::MaintainHost& c) const { return "maintain --host " + c.host; }
+  Text operator()(const command::RestoreHost& c) const { return "restore --host " + c.host; }
   Text operator()(const command::Freeze& c) const { return "freeze" + of_service(c.service); }
   Text operator()(const command::Unfreeze& c) const { return "unfreeze" + of_service(c.service); }
   Text operator()(const command::Cancel& c) const { return "cancel " + number(c.run); }

@@ -197,6 +197,10 @@ Status check_command_level(const State& state, const Command& command) {
                                           std::holds_alternative<command::Start>(command))) {
     return needs_level(state, "`stop` or `start`", kGateOperatorStop);
   }
+  const bool is_for_host = std::holds_alternative<command::MaintainHost>(command) ||
+                           std::holds_alternative<command::RestoreHost>(command);
+  if (state.level < kGateHostMaintenance && is_for_host)
+    return needs_level(state, "`--host`", kGateHostMaintenance);
   return {};
 }
 

@@ -44,6 +44,7 @@
 #include "core/repair/diversions.h"
 #include "core/repair/drift.h"
 #include "core/repair/ends/end_orders.h"
+#include "core/repair/host_maintenance.h"
 #include "core/repair/limits.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/next/without_leader.h"
@@ -216,6 +217,8 @@ ClientAnswer Engine::carry_out(Applying& ap, const Command& command) {
                               ap.state.level >= kGateStopTable && ap.state.nodes.contains(c.node);
                           return node || needs_none ? maintain(ap, c) : refused(node.error());
                         },
+                        [&](const command::MaintainHost& c) { return maintain_host(ap, c); },
+                        [&](const command::RestoreHost& c) { return restore_host(ap, c); },
                         [&](const command::Freeze& c) { return freeze(ap, c); },
                         [&](const command::Unfreeze& c) { return unfreeze(ap, c); },
                         [&](const command::AlertFinished& c) { return alert_finished(ap, c); },
@@ -409,11 +412,11 @@ Time Engine::falls_due() const {
 
 Time Engine::find_due() const {
   if (state_.overdue) return state_.now;
-  Time due =
-      std::min({pages_due(state_), outbox_due(state_), preflight_due(state_), follow_up_due(state_),
-                beat_due(state_), quiet_due(state_), rollout_due(state_), budget_due(state_),
-                drill_due_at(state_), diversions_due(state_), end_orders_due(state_),
-                check_trials_due(state_), gateway_traffic_due(state_)});
+  Time due = std::min({pages_due(state_), outbox_due(state_), preflight_due(state_),
+                       follow_up_due(state_), beat_due(state_), quiet_due(state_),
+                       rollout_due(state_), budget_due(state_), drill_due_at(state_),
+                       diversions_due(state_), end_orders_due(state_), check_trials_due(state_),
+                       gateway_traffic_due(state_), host_maintenance_due(state_)});
   for (const FreezeState& freeze : state_.freezes) due = std::min(due, freeze.until);
   for (const RunRow& row : state_.runs.rows()) {
     if (row.open) due = std::min(due, due_of_run(state_, row));

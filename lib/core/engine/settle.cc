@@ -27,6 +27,7 @@
 #include "core/planned/rollouts.h"
 #include "core/repair/diversions.h"
 #include "core/repair/drift.h"
+#include "core/repair/host_maintenance.h"
 #include "core/repair/maintenance.h"
 #include "core/repair/preflight.h"
 #include "core/repair/run_history.h"
@@ -189,6 +190,7 @@ void prove_rest(Applying& ap) {
 void settle(Applying& ap) {
   for (const RunId id : std::set<RunId>(ap.state.orphans)) continue_run(ap, id);
   forget_removed_diversions(ap);
+  continue_host_maintenance(ap);
   constexpr int kRoundsMax = 8;
   std::set<std::string> settled;
   std::set<std::string> in_part;
@@ -209,6 +211,7 @@ void settle(Applying& ap) {
       }
     }
     continue_drill(ap);
+    continue_host_maintenance(ap);
   }
   if (ap.bounds.proves) prove_rest(ap);
   const bool news = !ap.goes_on || !ap.changed.empty();

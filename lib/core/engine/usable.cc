@@ -277,7 +277,8 @@ bool is_clients(const Command& command) {
                          c::KvPut, c::KvDelete, c::LeaseGrant, c::LeaseRenew, c::LeaseRelease,
                          c::Acknowledge, c::Resolve, c::Silence, c::EndSilence, c::SteerRollout,
                          c::SteerDrill, c::Rollback, c::CreateToken, c::RevokeToken, c::Join,
-                         c::RenewCertificate, c::RevokeKeys, c::Note, c::Accept>;
+                         c::RenewCertificate, c::RevokeKeys, c::Note, c::Accept, c::Stop, c::Start,
+                         c::MaintainHost, c::RestoreHost>;
       },
       command);
 }

@@ -8,6 +8,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
 #include "core/health/shared_work.h"
+#include "core/state/maintained_hosts.h"
 
 namespace fettle::core {
 namespace {
@@ -47,7 +48,8 @@ std::string reported_outage(const State& state, const std::string& service) {
   std::map<std::string, std::string> reports;  // by member
   for (const auto& [name, facts] : state.members) {
     const auto report = facts.lacks.find(key);
-    if (report != facts.lacks.end() && is_live(state, name)) reports[name] = report->second;
+    if (report != facts.lacks.end() && is_live(state, name) && !is_host_quiet(state, name))
+      reports[name] = report->second;
   }
   const ServiceSpec* spec = reports.empty() ? nullptr : find_service(state.spec, service);
   if (spec == nullptr) return "";

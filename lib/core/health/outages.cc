@@ -13,6 +13,7 @@
 #include "core/health/verdicts.h"
 #include "core/model/spec/gateway_watch.h"
 #include "core/state/in_place.h"
+#include "core/state/maintained_hosts.h"
 #include "core/state/run_facts.h"
 
 namespace fettle::core {
@@ -23,7 +24,8 @@ Texts reported_losses(const State& state, const ServiceSpec& service) {
   const std::string prefix = losses_key(service.name);
   Texts found;
   for (const std::string& host : director_hosts(state, service)) {
-    if (!state.members.contains(host) || !is_live(state, host)) continue;
+    if (!state.members.contains(host) || !is_live(state, host) || is_host_quiet(state, host))
+      continue;
     const auto& facts = state.members.at(host).lacks;
     for (auto one = facts.lower_bound(prefix); one != facts.end() && one->first.starts_with(prefix);
          ++one)

@@ -6,6 +6,7 @@
 #include "core/health/at_directors.h"
 #include "core/health/liveness.h"
 #include "core/state/in_place.h"
+#include "core/state/maintained_hosts.h"
 #include "core/state/run_facts.h"
 #include "core/state/wording.h"
 
@@ -69,6 +70,17 @@ bool still_hurts(const State& state, const std::string& name, const NodeState& n
   });
 }
 
+/// The trouble is one that a host has while it is off or reboots.
+bool follows_from_maintenance(const State& state, const Concern& about) {
+  if (about.trouble == Trouble::Discovery) {
+    const ServiceSpec* service = find_service(state.spec, about.service);
+    return service != nullptr && is_host_quiet(state, service->discover.host);
+  }
+  return is_host_quiet(state, about.host) &&
+         (about.trouble == Trouble::Member || about.trouble == Trouble::Director ||
+          about.trouble == Trouble::Restarted);
+}
+
 }  // namespace
 
 bool is_silenced(const State& state, const std::string& service) {
@@ -90,15 +102,17 @@ std::optional<Hold> window_hold(const State& state, const std::string& node) {
 bool is_quiet(const State& state, const std::string& node) {
   const auto found = state.nodes.find(node);
   const bool service = found != state.nodes.end() && is_silenced(state, found->second.service);
-  return service || is_silenced_as(state, kNode, node) || window_hold(state, node).has_value();
+  return service || is_silenced_as(state, kNode, node) || window_hold(state, node).has_value() ||
+         is_on_quiet_host(state, node);
 }
 
 bool is_of_quiet_node(const State& state, IncidentId id) {
-  if (state.silences.empty() && state.windows.empty()) return false;
+  if (state.silences.empty() && state.windows.empty() && state.maintained.empty()) return false;
   return std::ranges::any_of(state.troubles, [&](const auto& trouble) {
     const Concern& about = trouble.first;
-    return trouble.second == id && (is_silenced(state, about.service) ||
-                                    (!about.node.empty() && is_quiet(state, about.node)));
+    return trouble.second == id &&
+           (is_silenced(state, about.service) || follows_from_maintenance(state, about) ||
+            (!about.node.empty() && is_quiet(state, about.node)));
   });
 }
 

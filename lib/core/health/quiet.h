@@ -15,9 +15,10 @@ namespace fettle::core {
 
 /// A person silenced the service.
 bool is_silenced(const State& state, const std::string& service);
-/// Nobody is paged for the node: it or its service is silenced, or it is in a maintenance window.
+/// Nobody is paged for the node: it or its service is silenced, it is in a maintenance window, or
+/// its host is in maintenance.
 bool is_quiet(const State& state, const std::string& node);
-/// The incident is Fettle's own, about such a node or service.
+/// The incident is Fettle's own, about such a node, service or host.
 bool is_of_quiet_node(const State& state, IncidentId id);
 /// The maintenance window that keeps repairs from the node.
 std::optional<Hold> window_hold(const State& state, const std::string& node);

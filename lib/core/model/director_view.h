@@ -60,6 +60,7 @@ struct DirectorView {
   bool down = false;                      // with `problem`: the load balancer does not run
   WallSpan downtime{};    // of the gateway: the newest time in which it did not serve
   SharedLosses losses{};  // only where the service has several load balancers
+  WallTime left_until{};  // the gateway has been drained for the maintenance that expires then
   friend bool operator==(const DirectorView&, const DirectorView&) = default;
 };
 

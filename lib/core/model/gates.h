@@ -182,5 +182,7 @@ inline constexpr std::uint32_t kGateNewProcess = 7;
 inline constexpr std::uint32_t kGateOperatorStop = 7;
 /// An ordinary start of an only node opens no incident (health/outages.h).
 inline constexpr std::uint32_t kGateOrdinaryStarts = 7;
+/// `fettle maintain --host` (repair/host_maintenance.h).
+inline constexpr std::uint32_t kGateHostMaintenance = 7;
 
 }  // namespace fettle::core

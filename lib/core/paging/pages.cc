@@ -283,7 +283,7 @@ void remind(Applying& ap, const ServiceSpec& service) {
     if (!row.timed || row.service != service.name) continue;
     NodeState& node = ap.state.nodes.at(row.key);
     const bool ends = (node.work ? node.work->until : node.out_until) != kNever ||
-                      (node.stop && node.stop->until);
+                      (node.stop && node.stop->until) || (node.work && node.work->of_host);
     if ((!kept_out_by_person(node) && !is_planned_stop(node)) || ends) {
       node.reminded = Time{};
       continue;

@@ -8,6 +8,7 @@
 #include "core/repair/at_hand.h"
 #include "core/repair/limits.h"
 #include "core/repair/parts.h"
+#include "core/state/maintained_hosts.h"
 
 namespace fettle::core {
 namespace {
@@ -15,7 +16,8 @@ namespace {
 /// The member could not restart the node's container, because that or its runtime is not there.
 bool lacks_stopped_container(const State& state, const std::string& thing) {
   return std::ranges::any_of(state.nodes, [&](const auto& entry) {
-    const NodeSpec* spec = is_planned_stop(entry.second) ? spec_of(state, entry.first) : nullptr;
+    const bool is_planned = is_planned_stop(entry.second) || is_on_quiet_host(state, entry.first);
+    const NodeSpec* spec = is_planned ? spec_of(state, entry.first) : nullptr;
     return spec != nullptr && std::ranges::any_of(parts_of(*spec), [&](const PartSpec& part) {
              return container_key(part.host, part.unit) == thing;
            });
@@ -40,7 +42,8 @@ Time grace_of_trouble(const State& state, const Concern& about, const Incident& 
 }  // namespace
 
 Time end_of_grace(const State& state, const Incident& incident) {
-  if (state.planned_stops.empty() || !incident.node.empty() || incident.page) return Time{};
+  const bool has_plans = !state.planned_stops.empty() || !state.maintained.empty();
+  if (!has_plans || !incident.node.empty() || incident.page) return Time{};
   if (is_outage(state, incident)) {
     if (!incident.planned) return Time{};
     return incident.verdict == Verdict::Down

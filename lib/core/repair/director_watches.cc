@@ -11,9 +11,11 @@
 #include "core/model/container_name.h"
 #include "core/repair/diversions.h"
 #include "core/repair/ends/end_orders.h"
+#include "core/repair/host_maintenance.h"
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/spec_files.h"
 #include "core/state/in_place.h"
+#include "core/state/maintained_hosts.h"
 #include "core/state/planned_facts.h"
 
 namespace fettle::core {
@@ -105,6 +107,10 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
     if (discovers) watch.compose = service.discover.compose;
     watch.followed = followed_at(state, service, member);
     if (watch.kind == kGatewayKind) watch.gateway = gateway_watch(state, service);
+    if (const auto* order = maintenance_of(state, member); order && watch.kind == kGatewayKind) {
+      watch.gateway.maintained_until = order->until;
+      watch.gateway.leaves_within = host_drain_timeout(state, member);
+    }
     watch.paused = is_service_paused(state, service.name);
     watch.losses_elsewhere = losses_elsewhere(state, service, member);
     watch.outlier = outlier_of(service);

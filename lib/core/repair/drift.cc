@@ -238,7 +238,7 @@ bool same_sight(const DirectorView& a, const DirectorView& b) {
          a.backup == b.backup && a.lost == b.lost && a.compared == b.compared && a.hung == b.hung &&
          a.deaths == b.deaths && a.others == b.others && a.saved == b.saved &&
          a.saved_at == b.saved_at && a.down == b.down && a.losses == b.losses &&
-         (a.downtime == b.downtime || b.downtime == WallSpan{}) &&
+         a.left_until == b.left_until && (a.downtime == b.downtime || b.downtime == WallSpan{}) &&
          (a.kind == b.kind || b.kind == RequestKind::Unknown);
 }
 

@@ -6,6 +6,7 @@
 #include "core/health/at_directors.h"
 #include "core/health/director_hosts.h"
 #include "core/health/liveness.h"
+#include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/votes.h"
 #include "core/repair/limits.h"
@@ -31,8 +32,18 @@ bool is_unsteered(const State& state, const std::string& name) {
   return state.level >= kGateStopTable && cuts_answers(state, name);
 }
 
-/// No other node could ever relieve it, so it waits for no limit and for no repair.
+/// A node of its service serves, and is not in maintenance.
+bool has_relief(const State& state, const std::string& name) {
+  return std::ranges::any_of(state.nodes.rows(), [&](const NodeRow& other) {
+    return other.service == state.nodes.at(name).service && !other.value().work &&
+           serves(state, other.key);
+  });
+}
+
+/// It waits for no limit and for no repair: its host goes, or no other node could ever relieve it.
 bool leaves_at_once(const State& state, const std::string& name) {
+  const std::optional<PlannedWork>& work = state.nodes.at(name).work;
+  if (work && work->of_host && (work->at_once || has_relief(state, name))) return true;
   return state.level >= kGateStopTable && is_only_node(state, name);
 }
 
@@ -46,6 +57,7 @@ void begin(Applying& ap, const std::string& name) {
                             .node = name,
                             .initiator = Initiator::Operator,
                             .deliberate = true,
+                            .waivers = {.force = work.of_host},
                             .reason = work.reason});
 }
 

@@ -14,6 +14,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/runs.h"
 #include "core/repair/spec_files.h"
+#include "core/state/maintained_hosts.h"
 #include "core/state/wording.h"
 
 namespace fettle::core {
@@ -115,7 +116,7 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
   }
   for (const std::string& host : hosts) {
     const DirectorView* view = view_of(state, host, service.name);
-    if (view == nullptr || !is_live(state, host)) continue;
+    if (view == nullptr || !is_live(state, host) || is_host_quiet(state, host)) continue;
     if (!view->problem.empty()) {
       if (state.now < view->at + kAwayAfter) continue;
       return could_not(names_of(service), view->problem + " (on " + host + ")");
@@ -144,7 +145,8 @@ std::string nobody_knows(const State& state, const ServiceSpec& service, bool kn
   const bool was_there = std::ranges::any_of(service.nodes, [&](const NodeSpec& node) {
     return !state.nodes.at(node.name).holds.empty();
   });
-  if (!was_there) return "";
+  const auto is_planned = [&](const std::string& host) { return is_host_quiet(state, host); };
+  if (!was_there || std::ranges::all_of(director_hosts(state, service), is_planned)) return "";
   std::string text;
   bool down = state.level >= kGateNoDeadEnd;
   for (const std::string& host : director_hosts(state, service)) {

@@ -57,6 +57,7 @@ void fields(Archive& ar, DirectorView& v) {
   since(ar, kGateTypedCauses, v.down);
   since(ar, kGateGatewayDowntime, v.downtime);
   since(ar, kGateSharedWork, v.losses);
+  since(ar, kGateHostMaintenance, v.left_until);
 }
 template <typename Archive>
 void fields(Archive& ar, PlannedWork& v) {
@@ -67,6 +68,7 @@ void fields(Archive& ar, PlannedWork& v) {
   since(ar, kGateSafeChecks, v.slept);
   since(ar, kGateWhatIsLeft, v.life);
   since(ar, kGateStopTable, v.until_restored);
+  since(ar, kGateHostMaintenance, v.of_host, v.at_once);
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryStand& v) {
@@ -257,6 +259,7 @@ void fields(Archive& ar, State& v) {
   since(ar, kGatePlannedStops, v.planned_stops);
   since(ar, kGateDiscovery, v.replicas, v.newcomers);
   since(ar, kGateOwnRepair, v.on_its_own);
+  since(ar, kGateHostMaintenance, v.maintained);
 }
 template <typename Archive>
 void fields(Archive& ar, Event& v) {
@@ -502,6 +505,14 @@ void fields(Archive& ar, Stop& v) {
 template <typename Archive>
 void fields(Archive& ar, Start& v) {
   ar(v.name, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, MaintainHost& v) {
+  ar(v.host, v.length, v.force, v.by, v.reason);
+}
+template <typename Archive>
+void fields(Archive& ar, RestoreHost& v) {
+  ar(v.host, v.by, v.reason);
 }
 }  // namespace command
 

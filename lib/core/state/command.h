@@ -321,6 +321,19 @@ struct Start {
   std::string by;
   std::string reason;
 };
+/// Planned work on a member's host (core/repair/host_maintenance.h).
+struct MaintainHost {
+  std::string host;
+  Duration length{0};  // 0: the default
+  bool force = false;  // also if that costs the quorum, or a service its last node
+  std::string by;
+  std::string reason;
+};
+struct RestoreHost {
+  std::string host;
+  std::string by;
+  std::string reason;
+};
 }  // namespace command
 
 using Command = std::variant<
@@ -334,7 +347,7 @@ using Command = std::variant<
     command::SteerRollout, command::SteerDrill, command::DrillDue, command::PlaybookAsks,
     command::Rollback, command::CreateToken, command::RevokeToken, command::Join,
     command::RenewCertificate, command::RevokeKeys, command::Note, command::Accept, command::Stop,
-    command::Start>;
+    command::Start, command::MaintainHost, command::RestoreHost>;
 
 /// What the log carries: the command and its stamps.
 struct LogEntry {

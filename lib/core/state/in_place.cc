@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/state/maintained_hosts.h"
 #include "core/state/run_facts.h"
 
 namespace fettle::core {
@@ -80,7 +81,8 @@ bool is_service_paused(const State& state, const std::string& service) {
   if (state.level < kGateStopTable || spec == nullptr || spec->nodes.empty()) return false;
   return std::ranges::all_of(spec->nodes, [&](const NodeSpec& one) {
     const NodeState& node = state.nodes.at(one.name);
-    return node.intended_stop || (node.work && (node.work->left || node.work->run));
+    return node.intended_stop || (node.work && (node.work->left || node.work->run)) ||
+           returns_with_host(state, one.name);
   });
 }
 

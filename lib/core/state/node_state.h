@@ -73,6 +73,8 @@ struct PlannedWork {
   bool slept = false;           // its engine has reported sleep since it left
   std::uint64_t life = 0;       // of the node, as its hosts reported it last (HostReport::life)
   bool until_restored = false;  // a restart of the node does not end it
+  bool of_host = false;         // it ends with the maintenance of the node's hosts
+  bool at_once = false;         // the order has checked the capacity, so it waits for no limit
 };
 
 /// An operator's stop, restart or deploy of a node (health/planned_stops.h).

@@ -212,6 +212,22 @@ struct LostMember {
   std::string reason;
 };
 
+/// `fettle maintain --host` (repair/host_maintenance.h).
+struct HostMaintenance {
+  std::string by;
+  std::string reason;
+  WallTime since;
+  WallTime until;      // wall time, because engine time stands still while no voter runs
+  bool ended = false;  // by `fettle restore --host`, and the host has not returned yet
+  std::set<std::string>
+      nodes;  // with a part there; once it has ended, those that are still awaited
+};
+template <typename Archive>
+void fields(Archive& ar, HostMaintenance& v) {
+  prose(ar, v.by, v.reason);
+  ar(v.since, v.until, v.ended, v.nodes);
+}
+
 /// Marks the private state by which a host decides without a leader (driver/host_extract.h).
 struct OnItsOwn {
   std::string host;
@@ -299,6 +315,7 @@ struct State {
   std::map<std::string, Replicas> replicas;  // by service, as last reported
   std::set<std::string> newcomers;     // discovered replicas that have not been admitted to traffic
   std::optional<OnItsOwn> on_its_own;  // never set in the replicated state
+  std::map<std::string, HostMaintenance> maintained;  // by host
 };
 inline constexpr std::size_t kOutboxMax = 4096;
 using NodeRow = Table<std::string, NodeState>::Row;

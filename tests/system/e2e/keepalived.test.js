@@ -1,4 +1,5 @@
 // The example etc/keepalived/ with Debian's keepalived: two gateways serve one address, and either may die.
+// Then three voters are rebooted in turn under `fettle maintain --host`.
 // Each host is a network namespace with its own /etc, /run and /var/lib, so the files keep their paths and
 // addresses. There is no systemd, and a killed gateway stays dead until the test starts it.
 'use strict';
@@ -8,6 +9,7 @@ const { execFile } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
+const { setTimeout: sleep } = require('node:timers/promises');
 const { streamText } = require('../../support/js/client.js');
 const { DONE, engineCommand } = require('../../support/js/engine/engine.js');
 const { HELD_AT, HOLD, MODEL, TEXT } = require('../../support/js/engine/model.js');
@@ -20,9 +22,13 @@ const KEEPALIVED = path.join(ROOT, 'build/unpacked/keepalived/usr/sbin/keepalive
 const NETNS = path.join(ROOT, 'tests/support/netns.sh');
 
 const VIRTUAL = '10.0.0.100';
-const HOSTS = { gpu1: '10.0.0.11', gpu2: '10.0.0.12', client: '10.0.0.50' };
-const DOORS = ['gpu1', 'gpu2'];
-const NODES = { 'chat-a': 'gpu1', 'chat-b': 'gpu2' };
+const HOSTS = { gpu1: '10.0.0.11', gpu2: '10.0.0.12', gpu3: '10.0.0.13', client: '10.0.0.50' };
+const NODE_ON = { gpu1: 'chat-a', gpu2: 'chat-b', gpu3: 'chat-c' };
+const WARN_AFTER_S = 5;
+const COMMAND_WITHIN_MS = 150000;
+const RECEIVER = `require('node:http').createServer((request, response) => {
+  request.on('data', (bytes) => process.stdout.write(bytes)).on('end', () => response.end());
+}).listen(9099)`;
 const REQUESTS = 20;
 /** More than a check needs to fail, and a backup to take over. */
 const ADVERTISEMENTS = 6;
@@ -38,30 +44,35 @@ const example = (name) => fs.readFileSync(path.join(EXAMPLE, name), 'utf8');
 const numberOf = (host) => String(Object.keys(HOSTS).indexOf(host) + 1);
 
 class Network {
-  /** @param {Scene} scene */
-  constructor(scene) {
+  /**
+   * @param {Scene} scene
+   * @param {string[]} doors the hosts with a node and a gateway: two as in the example, or three voters
+   */
+  constructor(scene, doors) {
     this.scene = scene;
+    this.doors = doors;
     this.network = `fettle${process.pid}`;
     this.questions = 0;
   }
 
-  /** Returns when gpu1 holds the address, and gpu2 stands by. */
+  /** Returns when gpu1 holds the address, and the others stand by. */
   async start() {
     await this.#connectHosts();
-    await this.#installExample();
-    for (const [node, host] of Object.entries(NODES)) this.launch(host, node, ...engineCommand({ name: node, host: HOSTS[host], port: 8000, recites: true }));
-    for (const host of Object.values(NODES)) {
+    await (this.doors.length === 2 ? this.#installExample() : this.#installVoters());
+    for (const host of this.doors) this.scene.write(`${host}/etc/keepalived/keepalived.conf`, example('keepalived.conf'));
+    for (const host of this.doors) this.startNode(host);
+    for (const host of this.doors) {
       await eventually(() => this.run(host, 'curl', '--silent', '--fail', '--noproxy', '*', `http://${HOSTS[host]}:8000/health`));
     }
-    for (const host of DOORS) this.startGateway(host);
-    for (const host of DOORS) this.startFettled(host);
-    await eventually(async () => assert.strictEqual(JSON.parse(await this.fettle('status', '--output', 'json')).services[0].verdict, 'healthy'));
-    for (const host of DOORS) {
+    for (const host of this.doors) this.startGateway(host);
+    for (const host of this.doors) this.startFettled(host);
+    await eventually(async () => assert.strictEqual((await this.status()).services[0].verdict, 'healthy'));
+    for (const host of this.doors) {
       await this.run(host, KEEPALIVED, '--config-test');
-      this.launch(host, `keepalived-${host}`, KEEPALIVED, '--dont-fork', '--log-console', '--no-syslog');
+      this.startKeepalived(host);
       await this.untilHolder('gpu1');
     }
-    await this.untilState('gpu2', 'BACKUP');
+    for (const host of this.doors.slice(1)) await this.untilState(host, 'BACKUP');
   }
 
   async #connectHosts() {
@@ -84,8 +95,28 @@ class Network {
     scene.write('gpu2/etc/fettle/fettled.yaml', example('fettled.yaml')
       .replace(/^(name|tls):.*/gm, (line) => line.replaceAll('gpu1', 'gpu2'))
       .replace('role: voter', 'role: agent').replace(/^(listen|spec):.*/gm, ''));
-    for (const host of DOORS) fs.cpSync(tls, path.join(scene.folder, host, 'etc/fettle/tls'), { recursive: true });
-    for (const host of DOORS) scene.write(`${host}/etc/keepalived/keepalived.conf`, example('keepalived.conf'));
+    for (const host of this.doors) fs.cpSync(tls, path.join(scene.folder, host, 'etc/fettle/tls'), { recursive: true });
+  }
+
+  /** The example with a third host, and a receiver on the client's. */
+  async #installVoters() {
+    const { scene, doors } = this;
+    const tls = path.join(scene.folder, 'tls');
+    await runToEnd(FETTLE, ['init', 'tls', '--cluster', 'llm-prod', ...doors.flatMap((host) => ['--member', host]), '--out', tls]);
+    const members = doors.map((host) => `    - {name: ${host}, address: ${HOSTS[host]}:7701}`).join('\n');
+    const spec = example('chat.yaml')
+      .replace('    traffic:', `      - {name: chat-c, address: ${HOSTS.gpu3}:8000, host: gpu3}\n$&\n      drain_timeout: 40s`)
+      .replace('[gpu1, gpu2]', `[${doors}]`) +
+      `receivers: [{name: oncall, kind: webhook, url: "http://${HOSTS.client}:9099/"}]
+route: {receiver: oncall, warn_after: ${WARN_AFTER_S}s, group_wait: 1s}\n`;
+    for (const host of doors) {
+      scene.write(`${host}/etc/fettle/fettled.yaml`, example('fettled.yaml')
+        .replace(/^(name|tls|listen):.*/gm, (line) => line.replaceAll('gpu1', host).replace(HOSTS.gpu1, HOSTS[host]))
+        .replace(/^ +- \{name.*/m, members));
+      scene.write(`${host}/etc/fettle/conf.d/chat.yaml`, spec);
+      fs.cpSync(tls, path.join(scene.folder, host, 'etc/fettle/tls'), { recursive: true });
+    }
+    this.launch('client', 'receiver', process.execPath, '--eval', RECEIVER);
   }
 
   /** The arguments of `ip` that run a command on a host. */
@@ -95,11 +126,43 @@ class Network {
   }
 
   run(host, ...command) {
-    return runToEnd('ip', this.#on(host, command));
+    return runToEnd('ip', this.#on(host, command), COMMAND_WITHIN_MS);
   }
 
   launch(host, name, ...command) {
     this.scene.processes.start(name, 'ip', this.#on(host, command));
+  }
+
+  startNode(host) {
+    const tokenMs = this.doors.length === 2 ? 0 : 20; // so that the load has running requests
+    this.launch(host, NODE_ON[host], ...engineCommand({ name: NODE_ON[host], host: HOSTS[host], port: 8000, recites: true, tokenMs }));
+  }
+
+  startKeepalived(host) {
+    this.launch(host, `keepalived-${host}`, KEEPALIVED, '--dont-fork', '--log-console', '--no-syslog');
+  }
+
+  /** Its link goes first, so no peer and no client is told. */
+  async powerOff(host) {
+    await this.link('cut', host);
+    await this.scene.processes.kill(`keepalived-${host}`, 'SIGTERM').exit; // it takes its address and its child along
+    for (const name of [`fettled-${host}`, `gateway-${host}`, NODE_ON[host]]) await this.kill(name);
+  }
+
+  async boot(host) {
+    await this.link('heal', host);
+    this.startGateway(host);
+    this.startFettled(host);
+    this.startKeepalived(host);
+  }
+
+  /** All that the receiver has got. */
+  alerts() {
+    return fs.readFileSync(this.scene.processes.started.get('receiver').log, 'utf8');
+  }
+
+  async status(host = 'gpu1') {
+    return JSON.parse(await this.run(host, FETTLE, 'status', '--output', 'json'));
   }
 
   startGateway(host) {
@@ -124,8 +187,8 @@ class Network {
   }
 
   async holders() {
-    const shown = await Promise.all(DOORS.map((host) => this.run(host, 'ip', 'address', 'show', 'to', VIRTUAL)));
-    return DOORS.filter((_, i) => shown[i] !== '');
+    const shown = await Promise.all(this.doors.map((host) => this.run(host, 'ip', 'address', 'show', 'to', VIRTUAL)));
+    return this.doors.filter((_, i) => shown[i] !== '');
   }
 
   untilHolder(...hosts) {
@@ -165,17 +228,17 @@ class Network {
 
   /** `cause` makes neither keepalived change its state. */
   async assertNoMove(backup, cause) {
-    const before = DOORS.map((host) => this.states(host));
+    const before = this.doors.map((host) => this.states(host));
     await cause();
     await this.untilAdvertised(backup);
-    assert.deepStrictEqual(DOORS.map((host) => this.states(host)), before);
+    assert.deepStrictEqual(this.doors.map((host) => this.states(host)), before);
   }
 
   /** A streamed chat from the client's host. `exit` is curl's exit code, once it has ended. */
-  chat(content, address = VIRTUAL) {
+  chat(content, address = VIRTUAL, probing = ['--keepalive-time', '1']) {
     const json = JSON.stringify({ model: MODEL, messages: [{ role: 'user', content }], stream: true });
     // Only a packet from the client shows it that another host has the address now, hence the keep-alive.
-    const options = ['--silent', '--fail', '--no-buffer', '--noproxy', '*', '--connect-timeout', '5', '--keepalive-time', '1'];
+    const options = ['--silent', '--fail', '--no-buffer', '--noproxy', '*', '--connect-timeout', '20', ...probing];
     const curl = execFile('ip', this.#on('client', ['curl', ...options, '--json', json, `http://${address}:8080/v1/chat/completions`]));
     this.scene.atEnd(() => curl.kill());
     const stream = { body: '', exit: undefined };
@@ -185,8 +248,8 @@ class Network {
   }
 
   /** A stream that waits in the middle of its answer. */
-  async heldStream() {
-    const stream = this.chat(HOLD);
+  async heldStream(probing = undefined) {
+    const stream = this.chat(HOLD, VIRTUAL, probing);
     await eventually(() => assert.strictEqual(streamText(stream.body), HELD_AT));
     return stream;
   }
@@ -207,10 +270,10 @@ class Network {
     return eventually(async () => assert.deepStrictEqual(await this.servingNodes(address), nodes));
   }
 
-  /** The status of the gateway's /health at the virtual address. */
-  async health() {
+  /** The status of a gateway's health path. */
+  async health(url = `http://${VIRTUAL}:8080/health`) {
     const options = ['--silent', '--noproxy', '*', '--max-time', '5', '--output', '/dev/null', '--write-out', '%{http_code}'];
-    return Number(await this.run('client', 'curl', ...options, `http://${VIRTUAL}:8080/health`));
+    return Number(await this.run('client', 'curl', ...options, url));
   }
 
   untilHealth(status) {
@@ -262,7 +325,7 @@ const STEPS = {
     site.startFettled('gpu2');
     await site.untilPriority('gpu2', 100);
     await site.fettle('restore', 'chat-a');
-    for (const host of DOORS) await site.untilServing(['chat-a', 'chat-b'], HOSTS[host]);
+    for (const host of site.doors) await site.untilServing(['chat-a', 'chat-b'], HOSTS[host]);
   },
 
   async "the agent's host is cut off: its stream is lost, and the voter's serves"(site) {
@@ -283,7 +346,7 @@ const STEPS = {
     await site.run('gpu1', 'curl', '--silent', '--fail', '--noproxy', '*', `${HOSTS.gpu1}:8000/release`);
     await stream.ended;
     assertWhole(stream);
-    for (const host of DOORS) await site.untilServing(['chat-a', 'chat-b'], HOSTS[host]);
+    for (const host of site.doors) await site.untilServing(['chat-a', 'chat-b'], HOSTS[host]);
   },
 
   async "the voter's host is cut off: the agent's serves without a leader, until the voter takes the address back"(site) {
@@ -300,7 +363,7 @@ const STEPS = {
 
   async 'the address stays while no node is left'(site) {
     await site.assertNoMove('gpu2', async () => {
-      for (const node of Object.keys(NODES)) await site.kill(node);
+      for (const node of ['chat-a', 'chat-b']) await site.kill(node);
       site.chat('Anybody there?');
       await site.untilHealth(503);
     });
@@ -308,13 +371,105 @@ const STEPS = {
   },
 };
 
-test('two gateways with keepalived', { timeout: 900000, skip }, (t) =>
-  Scene.play(async (scene) => {
-    const site = new Network(scene);
-    await site.start();
-    for (const [title, step] of Object.entries(STEPS)) {
-      let done;
-      await t.test(title, () => (done = step(site)));
-      await done; // a failure ends the story, and shows the logs
+/** Such a client does not notice that its address has moved, and gives up only after a minute. */
+const PATIENT = ['--no-keepalive', '--max-time', '60'];
+
+/** Users who pause between their requests, and try none again. Returns the function that ends them. */
+function startUsers(site) {
+  const streams = [];
+  let goesOn = true;
+  const users = [700, 1100].map(async (pauseMs) => {
+    for (let i = 0; goesOn && i < 1000; i += 1) {
+      const stream = site.chat(`Question ${(site.questions += 1)}`, VIRTUAL, PATIENT);
+      streams.push(stream);
+      await stream.ended;
+      await sleep(pauseMs);
     }
-  }));
+  });
+  const finish = async () => {
+    goesOn = false;
+    await Promise.all(users);
+    return streams;
+  };
+  site.scene.atEnd(() => (goesOn = false));
+  return finish;
+}
+
+/** Returns when the cluster has missed the host for longer than a warning waits. */
+async function untilLongLost(site, host) {
+  const peer = site.doors.find((one) => one !== host);
+  await eventually(async () => assert.match((await site.status(peer)).problems.join(), new RegExp(`member ${host} is lost`)));
+  await sleep(2 * WARN_AFTER_S * 1000);
+}
+
+/** @type {Record<string, (site: Network) => Promise<void>>} */
+const PLANNED_STEPS = {
+  async 'each host is rebooted under load: no request is lost, and nobody is alerted'(site) {
+    const finishUsers = startUsers(site);
+    const waiting = new Set(site.doors);
+    while (waiting.size > 0) {
+      const host = (await site.holders()).find((one) => waiting.has(one)) ?? [...waiting][0];
+      const peer = site.doors.find((one) => one !== host);
+      waiting.delete(host);
+      if ((await site.status()).cluster.leader !== host) await site.fettle('member', 'transfer', host);
+      await eventually(async () => assert.strictEqual((await site.status(host)).cluster.leader, host));
+      assert.match(await site.run(host, FETTLE, 'maintain', '--host', host), /the work can begin/);
+      assert.notStrictEqual((await site.status(host)).cluster.leader, host);
+      assert.ok(!(await site.holders()).includes(host));
+      const paths = ['fettle/ready', 'health'].map((one) => site.health(`http://${HOSTS[host]}:8080/${one}`));
+      assert.deepStrictEqual(await Promise.all(paths), [503, 200]);
+      await assert.rejects(site.run(peer, FETTLE, 'maintain', '--host', peer), /would lose its quorum/);
+
+      await site.powerOff(host);
+      await untilLongLost(site, host);
+      assert.match(await site.run(peer, FETTLE, 'status'), new RegExp(`MAINTENANCE: host ${host} until .*: drained`));
+      await site.boot(host);
+      await eventually(() => site.run(host, FETTLE, 'restore', '--host', host, '--no-wait'));
+      site.startNode(host); // as after a long load
+      await site.run(host, FETTLE, 'restore', '--host', host);
+      assert.strictEqual((await site.status(host)).services[0].serving, 3);
+      await site.untilState(host, 'BACKUP');
+    }
+    const streams = await finishUsers();
+    assert.ok(streams.length >= 30, `only ${streams.length} requests`);
+    streams.forEach(assertWhole);
+    assert.strictEqual(site.alerts(), '');
+    console.log(`${streams.length} requests were served`);
+  },
+
+  async 'without an idle moment, a running stream gets an error, and its repeat is served'(site) {
+    const [host] = await site.holders();
+    const stream = await site.heldStream(PATIENT.slice(0, 1));
+    await site.fettle('maintain', '--host', host);
+    await assertLost(stream);
+    assert.match(stream.body, /"code":"maintenance"/);
+    assert.ok(!(await site.holders()).includes(host));
+    assert.ok(!(await site.servingNodes()).includes(NODE_ON[host]));
+    assert.strictEqual(site.alerts(), '');
+  },
+
+  async 'a maintenance that expires while its host is off is alerted'(site) {
+    const [{ host }] = (await site.status()).maintained_hosts;
+    await site.powerOff(host);
+    await untilLongLost(site, host);
+    assert.strictEqual(site.alerts(), '');
+    await site.run(site.doors.find((one) => one !== host), FETTLE, 'maintain', '--host', host, '--for', '2s', '--no-wait');
+    await eventually(() => assert.match(site.alerts(), new RegExp(`member ${host} is lost`)));
+  },
+};
+
+function story(name, doors, steps) {
+  test(name, { timeout: 900000, skip }, (t) =>
+    Scene.play(async (scene) => {
+      const site = new Network(scene, doors);
+      await site.start();
+      for (const [title, step] of Object.entries(steps)) {
+        let done;
+        await t.test(title, () => (done = step(site)));
+        await done; // a failure ends the story, and shows the logs
+      }
+    }));
+}
+
+story('two gateways with keepalived', ['gpu1', 'gpu2'], STEPS);
+story('three hosts are maintained in turn', ['gpu1', 'gpu2', 'gpu3'], PLANNED_STEPS);

@@ -39,8 +39,10 @@ struct GatewayWatch {
   /// With `planned_start`. Below kGateOutageWatch it is not sent, and is the profiles' limit.
   Duration usual_start = std::chrono::minutes(15);
   bool judges_work = false;  // as ServiceSpec has it
-  bool stopped = false;      // by `fettle stop`, so no request waits
+  bool stopped = false;      // on purpose, so no request waits
   std::optional<WallTime> stopped_until;
+  WallTime maintained_until{};  // of the gateway's own host; zero: it is not in maintenance
+  Duration leaves_within{0};    // then: how long the gateway waits for an idle moment
 
   /// For how long it is usual now that a request waits for a node; nothing: not at all.
   [[nodiscard]] std::optional<Duration> usual_hold() const {
@@ -60,6 +62,7 @@ void fields(Archive& ar, GatewayWatch& v) {
   since(ar, kGateOutageWatch, v.usual_start);
   since(ar, kGateAnyServer, v.judges_work);
   since(ar, kGateOperatorStop, v.stopped, v.stopped_until);
+  since(ar, kGateHostMaintenance, v.maintained_until, v.leaves_within);
 }
 
 }  // namespace fettle::core

@@ -54,6 +54,14 @@ std::optional<WallTime> first_start(const State& state, const ServiceSpec& servi
   return first;
 }
 
+/// No node will serve before the maintenance of a host ends, which a request cannot wait for.
+bool is_away_with_hosts(const State& state, const ServiceSpec& service) {
+  return !service.nodes.empty() && std::ranges::all_of(service.nodes, [&](const NodeSpec& spec) {
+    const std::optional<PlannedWork>& work = state.nodes.at(spec.name).work;
+    return work && work->of_host && work->left;
+  });
+}
+
 }  // namespace
 
 GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
@@ -84,6 +92,7 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
   watch.recovering = watch.recovering || std::ranges::any_of(service.nodes, returns);
   watch.stopped = is_service_stopped(state, service);
   if (watch.stopped) watch.stopped_until = first_start(state, service);
+  watch.stopped = watch.stopped || is_away_with_hosts(state, service);
   return watch;
 }
 

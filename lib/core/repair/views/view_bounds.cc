@@ -22,6 +22,7 @@ DirectorView bounded(const State& state, const std::string& host, const std::str
   if (state.level < kGateGateway) view.saved = {};
   if (state.level < kGateGateway) view.saved_at.clear();
   if (state.level < kGateTypedCauses) view.down = false;
+  if (state.level < kGateHostMaintenance) view.left_until = {};
   const bool is_span = WallTime{} < view.downtime.from && view.downtime.from < view.downtime.to;
   if (state.level < kGateGatewayDowntime || !is_span) view.downtime = {};
   const auto keep_few = [&](auto& reports) {
