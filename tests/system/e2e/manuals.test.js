@@ -74,7 +74,7 @@ test('the guides use only verbs and options that exist', () => {
   const lines = ['guide', 'operate'].flatMap(pagesIn).join('').match(/^fettled? [^#|&>\n]*/gm);
   assert.ok(lines.length > 20);
   for (const line of lines) {
-    const words = line.trim().split(/ +/);
+    const words = line.split(' -- ')[0].trim().split(/ +/); // an engine's command follows the dashes
     const verb = words.reduce((so, word) => (known.has(`${so} ${word}`) ? `${so} ${word}` : so));
     assert.doesNotMatch(known.get(verb), / COMMAND$/m, `${line}: no such verb`);
     for (const option of words.filter((word) => word.startsWith('-'))) {
