@@ -229,6 +229,22 @@ TEST(ProcessGroup, AnEngineIsKnownByTheNameOfItsProcess) {
       ProcessGroup(script.pid(), "no-such-id", core::UnitKind::Container).read(false).has_engine);
 }
 
+TEST(ProcessGroup, AnOlderOllamaIsAnEngineOnlyWithItsRunner) {
+  const Script script(R"(
+ctypes.CDLL(None).prctl(15, b'ollama')
+step()
+if os.fork() == 0:
+  os.read(0, 1)
+  os._exit(0)
+step())");
+  ASSERT_TRUE(script.at_step());
+  const ProcessGroup group(script.pid(), "no-such.service", core::UnitKind::System);
+  EXPECT_FALSE(group.read(false).has_engine);
+  script.next();
+  ASSERT_TRUE(script.at_step());
+  EXPECT_TRUE(group.read(false).has_engine);
+}
+
 /// A script that becomes a process with this name and these arguments, which are a Python list.
 std::string running_as(const std::string& name, const std::string& arguments) {
   return "os.execv(sys.executable, [sys.executable, '-Sc', 'import ctypes, os; "

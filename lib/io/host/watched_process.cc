@@ -51,6 +51,11 @@ bool is_engine(const ProcessStat& stat) {
   return std::ranges::count(kEnginePrograms, stat.name) > 0;
 }
 
+/// Before 0.30, Ollama computes in children with its own name. It may only be a proxy without one.
+bool is_ollama_runner(const ProcessStat& stat, const std::map<pid_t, ProcessStat>& all) {
+  return stat.name == "ollama" && all.contains(stat.parent) && all.at(stat.parent).name == "ollama";
+}
+
 Descriptor open_in(int folder, const std::string& path) {
   return Descriptor(openat(folder, path.c_str(), O_RDONLY | O_CLOEXEC));
 }
@@ -336,7 +341,8 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     const std::uint64_t mapped = std::min(mapped_bytes(pid), stat.resident_bytes);
     usage.mapped_bytes += mapped;
     if (!is_main) usage.workers[pid] = stat.resident_bytes - mapped;
-    usage.has_engine = usage.has_engine || (is_engine(stat) && stat.state != 'Z');
+    const bool computes = is_engine(stat) || is_ollama_runner(stat, found.stats);
+    usage.has_engine = usage.has_engine || (computes && stat.state != 'Z');
     usage.compiles = usage.compiles || (is_compiler(stat) && stat.state != 'Z');
     if (stat.state != 'Z' || stat.threads > 1) living.push_back(pid);
   }
