@@ -8,7 +8,7 @@ const { isDeepStrictEqual } = require('node:util');
 const { CASES, GROUPS } = require('./downtime/cases.js');
 const { draw } = require('./downtime/draws.js');
 const { ENGINES } = require('./downtime/engines.js');
-const { GUARDS } = require('./downtime/guards.js');
+const { GUARDS, WAY_GUARDS } = require('./downtime/guards.js');
 const { runCell, share } = require('./downtime/host.js');
 const { HOSTS, hostForRivals } = require('./downtime/host_kinds.js');
 const { reportOf } = require('./downtime/report.js');
@@ -29,9 +29,10 @@ const USAGE = `usage: ./dev bench downtime [OPTIONS]
                        healthy: ${GROUPS.healthy.join(', ')}
                        or a group: ${Object.keys(GROUPS).join(', ')}
   --engines ENGINE,…   ${Object.keys(ENGINES).join(', ')}
-  --guards GUARD,…     Fettle at a unit: gateway, fettle (without the gateway)
-                       at a command: up (fettle up -- ENGINE), up_direct (users go past the gateway)
-                       at Compose: compose (from the package), compose_image (in Compose too)
+  --guards GUARD,…     Fettle in the engine's place: ${Object.keys(WAY_GUARDS).join(', ')}, or ways for these
+                       beside a unit: gateway, fettle (without the gateway)
+                       beside a command: up (fettle up -- ENGINE), up_direct (users go past the gateway)
+                       beside Compose: compose (from the package), compose_image (in Compose too)
                        on four hosts: member (users enter at another host)
                        rivals: unit, script, monit
   --hosts HOST,…       ${Object.keys(HOSTS).join(', ')}, or all (quiet; with --report, all)
@@ -72,7 +73,7 @@ function commandLine() {
     },
     take: ({ engines, guards, start, seed, append, resume, report, keep, hosts = report ? 'all' : 'quiet' }, whole) => ({
       engines: namesOf('engines', ENGINES, engines),
-      guards: namesOf('guards', GUARDS, guards),
+      guards: namesOf('guards', GUARDS, guards?.replace(/\bways\b/, Object.keys(WAY_GUARDS).join())),
       hosts: namesOf('hosts', HOSTS, hosts === 'all' ? undefined : hosts),
       starts: start?.split(',').map(startOf),
       seed: seed === undefined ? undefined : whole('seed', 0, SEED_MAX),

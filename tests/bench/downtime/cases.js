@@ -80,6 +80,7 @@ const GROUPS = {
   faults: Object.keys(CASES).filter((name) => CASES[name].rule),
   healthy: Object.keys(CASES).filter((name) => !CASES[name].rule),
   summed: ['kill', 'term', 'hang', 'spin', 'garbage', 'slow', 'no_start', 'start_hangs'],
+  common: ['kill', 'hang', 'spin'],
   compilations: Object.keys(CASES).filter((name) => CASES[name].capture),
 };
 

@@ -85,6 +85,6 @@ function state() {
 }
 
 module.exports = {
-  FOLDER, HOST_PROC, MAIN_PID, NODES, NO_START, STARTS, START_HANGS,
+  CPU_SHARE, FOLDER, HOST_PROC, MAIN_PID, NODES, NO_START, STARTS, START_HANGS,
   beginLoad, configure, fail, isCompiled, loads, pid, recover, requireCompilation, setGreedy, spinAtNextLoad, state, works,
 };

@@ -16,7 +16,7 @@ const device = require('./device.js');
 const { TOKENS_MIN, machineOf } = require('./draws.js');
 const { ENGINES, ENGINE_PORT } = require('./engines.js');
 const { formOf } = require('./forms.js');
-const { GUARDS, NTFY, RECEIVER_PORT } = require('./guards.js');
+const { GUARDS, NTFY, RECEIVER_PORT, engineIp } = require('./guards.js');
 const { HOSTS } = require('./host_kinds.js');
 const { attachGpu, cores, crowdCores, enginePids, isAlive, mainPid } = require('./surroundings.js');
 const { PATIENCE_SECONDS, Users, now } = require('./users.js');
@@ -37,7 +37,7 @@ const { seconds, rule, baseline, capture, runsBefore } = CASES[cell.case];
 const machine = machineOf(cell);
 const { gpu, busy } = HOSTS[cell.host];
 const [engine, guard] = [ENGINES[cell.engine], GUARDS[cell.guard]];
-const form = formOf(guard);
+const [form, cli] = [formOf(guard), guard.cli ?? 'fettle'];
 const users = new Users(engine, `${process.argv[4]}:${guard.port ?? ENGINE_PORT}`);
 /** @type {{at: number, status: string, text: string}[]} */
 const alerts = [];
@@ -81,7 +81,7 @@ async function becomes(within, holds) {
 async function restartEngine(load, byFettle = guard.isParent) {
   device.configure(machine, load);
   const before = device.pid();
-  await sh(byFettle ? 'fettle restart inference --force --no-wait' : form.restart);
+  await sh(byFettle ? `${cli} restart "$(${cli} nodes | awk 'NR == 2 {print $1}')" --force --no-wait` : form.restart);
   if (!await becomes(SET_UP, () => !isAlive(before))) throw new Error("the operator's restart did not end the engine");
   return awaitEngine(load);
 }
@@ -111,7 +111,7 @@ async function setUp() {
   await receiveAlerts();
   console.log('serves');
   await textOf(process.stdin);
-  fs.writeFileSync('/run/setup.log', await sh(guard.command));
+  fs.writeFileSync('/run/setup.log', await sh(guard.command(engine.launch(engineIp(guard), machine))));
   if (guard.isParent) await awaitEngine(cell.start);
   device.configure(machine, cell.start);
   return start;
@@ -119,7 +119,7 @@ async function setUp() {
 
 /** The gateway continues no stream before its proof. Waiting for whole intervals keeps the phase. */
 async function awaitProof() {
-  const isOpen = async () => /the proof (goes on|begins|for its engine has not ended)/.test(await sh('fettle doctor || true'));
+  const isOpen = async () => /the proof (goes on|begins|for its engine has not ended)/.test(await sh(`${cli} doctor || true`));
   for (const end = now() + SET_UP; now() < end && await isOpen();) await sleep(guard.interval);
 }
 

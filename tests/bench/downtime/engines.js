@@ -9,27 +9,32 @@ const ENGINE_PORT = 8001;
 /** An engine that waited for the other hosts' processes would have a busy neighbour in every case. */
 const ENGINE_NICE = -15;
 const GGUF = `${SHARED}/tiny.gguf`;
+const ENGINE_HOME = '/srv/engine';
 const PRELOAD = `LD_PRELOAD=${SHARED}/device.so OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1`;
-/** @type {(ip: string) => string} */
-const ollamaAt = (ip) => `HOME=/srv OLLAMA_HOST=${ip}:${ENGINE_PORT} OLLAMA_NO_CLOUD=1`;
 /** It accepts tools, and leaves a last message of the assistant open. */
 const OLLAMA_TEMPLATE = `{{ if .Tools }}tools {{ end }}{{ range .Messages }}{{ if eq .Role "user" }}user: {{ .Content }}
 assistant:{{ else }}{{ .Content }}{{ range .ToolCalls }}<call>{{ .Function.Name }}{{ end }}{{ end }}{{ end }}`;
 
 /**
+ * @typedef {object} Launch how an owner starts the engine. No word needs quotes
+ * @property {string[]} words the first is a program's name
+ * @property {string[]} variables as NAME=VALUE
+ *
  * @typedef {object} Engine
  * @property {string} model
  * @property {boolean} [isEmulated] it runs only on one quiet host, outside Compose, and in the cases that need no real engine
  * @property {number} slots the requests that it runs at once
- * @property {(program: string, ip: string, machine: import('./cases.js').Machine) => string} command for env(1); it listens at `ip`
+ * @property {(ip: string, machine: import('./cases.js').Machine) => Launch} launch it listens at `ip`
+ * @property {(program: string) => string} onDevice for env(1): runs the real program on the emulated device
  * @property {(program: string) => string} [prepare] a shell command that must succeed once after the first start
  * @property {(id: number, tokens: number) => string} prompt of about that length
  * @property {(prompt: string, tokens: number) => string} response
  */
 
-/** @type {Pick<Engine, 'model' | 'prompt' | 'response'>} */
+/** @type {Pick<Engine, 'model' | 'onDevice' | 'prompt' | 'response'>} */
 const TINY = {
   model: 'tiny',
+  onDevice: (program) => `${PRELOAD} ${program}`,
   prompt: (id, tokens) => String(id).padEnd(tokens, '?'),
   response: (_, tokens) => Array.from({ length: tokens }, (_one, i) => WORDS[i % WORDS.length]).join(' '),
 };
@@ -39,22 +44,29 @@ const ENGINES = {
   llamacpp: {
     ...TINY,
     slots: 4,
-    command: (program, ip) => `HOME=/srv ${PRELOAD} ${program} --model ${GGUF} --alias tiny --host ${ip} --port ${ENGINE_PORT} --threads 1 --offline`,
+    launch: (ip) => ({
+      words: ['llama-server', '--model', GGUF, '--alias', 'tiny', '--host', ip, '--port', String(ENGINE_PORT), '--threads', '1', '--offline'],
+      variables: [],
+    }),
   },
   ollama: {
     ...TINY,
     slots: 1,
-    command: (program, ip, { context }) => `${ollamaAt(ip)} ${PRELOAD}${context ? ` OLLAMA_CONTEXT_LENGTH=${context}` : ''} ${program} serve`,
-    prepare: (program) => `${ollamaAt('127.0.0.1')} ${program} create tiny -f ${SHARED}/Modelfile`,
+    launch: (ip, { context }) => ({
+      words: ['ollama', 'serve'],
+      variables: [`OLLAMA_HOST=${ip}:${ENGINE_PORT}`, 'OLLAMA_NO_CLOUD=1', ...(context ? [`OLLAMA_CONTEXT_LENGTH=${context}`] : [])],
+    }),
+    prepare: (program) => `HOME=/srv OLLAMA_HOST=127.0.0.1:${ENGINE_PORT} OLLAMA_NO_CLOUD=1 ${program} create tiny -f ${SHARED}/Modelfile`,
   },
   vllm: {
     isEmulated: true,
     model: emulated.MODEL,
     slots: 8,
-    command: (program) => `${program} ${SHARED}/tests/bench/downtime/vllm.js`,
+    launch: (ip) => ({ words: ['vllm', 'serve', emulated.MODEL, '--host', ip, '--port', String(ENGINE_PORT)], variables: [] }),
+    onDevice: (program) => `${program} ${SHARED}/tests/bench/downtime/vllm.js`,
     prompt: (id, tokens) => `${String(id).padEnd(tokens * emulated.BYTES_PER_TOKEN - 1, ' lorem')}?`,
     response: (prompt, tokens) => emulated.textOf(prompt, tokens).trim(),
   },
 };
 
-module.exports = { ENGINES, ENGINE_NICE, ENGINE_PORT, GGUF, OLLAMA_TEMPLATE, SHARED };
+module.exports = { ENGINES, ENGINE_HOME, ENGINE_NICE, ENGINE_PORT, GGUF, OLLAMA_TEMPLATE, SHARED };

@@ -1,8 +1,11 @@
 // What guards the engine: Fettle and its rivals. tests/bench/README.md gives the reasons for their settings.
 'use strict';
 
+const { BRIDGE } = require('../../support/js/docker_host.js');
+const { userManagerFiles } = require('../../support/js/systemd_host.js');
 const { MAIN_PID } = require('./device.js');
 const { ENGINE_PORT, SHARED } = require('./engines.js');
+const { PROJECT } = require('./forms.js');
 
 const GATEWAY_PORT = 8080;
 const RECEIVER_PORT = 9099;
@@ -17,23 +20,27 @@ const RECEIVER_KIND = `$([ ! -x ${NTFY} ] || echo --receiver-kind ntfy)`;
 const RECEIVER = `${receiverAt('127.0.0.1')} ${RECEIVER_KIND}`;
 const SETUP = `fettle setup --yes ${RECEIVER}`;
 const LISTEN = `--listen 127.0.0.1:${GATEWAY_PORT}`;
+const FETTLE_IN_IMAGE = 'docker exec fettle-fettled-1 fettle';
 const SETUP_IN_COMPOSE = `cd /srv && docker run --rm --network host --pid host -v /run/docker.sock:/run/docker.sock -v /srv:/out -w /out \
 "$(docker load -i ${IMAGE_FILE} | sed 's/.*image: //')" fettle setup --compose fettle --yes ${RECEIVER} &&
-cd fettle && docker compose up -d && until fettle spec | grep llm/engine; do sleep 1; done`;
-const FETTLE_IN_COMPOSE = '#!/bin/sh\nexec docker exec fettle-fettled-1 fettle "$@"\n';
-const UP = `systemctl disable --now engine &&
-systemd-run --unit guard -p KillMode=mixed -p EnvironmentFile=-/run/nvml.env fettle up ${RECEIVER} ${LISTEN} -- /srv/start`;
+cd fettle && docker compose up -d && until ${FETTLE_IN_IMAGE} spec | grep llm/engine; do sleep 1; done`;
+/** @type {(launch: Launch) => string} */
+const up = ({ words, variables }) => `systemctl disable --now engine &&
+systemd-run --unit guard -p KillMode=mixed -p EnvironmentFile=-/run/nvml.env env ${variables.join(' ')} \
+fettle up ${RECEIVER} ${LISTEN} -- ${words.join(' ')}`;
 const HAS_UNIT = 'fettle spec | grep engine.service';
 
 /**
  * @typedef {import('./engines.js').Engine} Engine
+ * @typedef {import('./engines.js').Launch} Launch
  * @typedef {object} Guard
  * @property {number} interval the seconds between its checks
- * @property {string} command starts it, in a shell
+ * @property {(launch: Launch) => string} command starts it, in a shell
  * @property {(engine: Engine) => Record<string, string>} [files]
  * @property {string} [restart] the lines of the engine's unit, instead of Restart=on-failure
- * @property {number} [port] for users, instead of the engine's
+ * @property {number} [port] the gateway's, if users go there
  * @property {boolean} [isFettle]
+ * @property {string} [cli] Fettle's command, instead of `fettle`
  * @property {boolean} [isParent] it starts the engine itself, instead of the unit
  * @property {boolean} [inCompose] Compose runs the engine, instead of the unit
  * @property {boolean} [isImage] Fettle runs from its image, and is not installed
@@ -89,25 +96,59 @@ async function formCluster([engine, entry, ...voters]) {
   await entry.run('sh', '-c', HAS_UNIT);
 }
 
+/**
+ * The three ways to put Fettle in the engine's place, as the manual gives them. Compose's commands run in the project's folder.
+ * @type {Record<string, {install: (launch: Launch) => string, cli: string}>}
+ */
+const WAYS = {
+  command: {
+    install: ({ words, variables }) => `${variables.join(' ')} fettle up --name chat --in-place --install ${RECEIVER} -- ${words.join(' ')}`,
+    cli: 'fettle --name chat',
+  },
+  unit: { install: () => `fettle setup --in-place --yes ${RECEIVER}`, cli: 'fettle' },
+  compose: {
+    install: () => `fettle setup --in-place --yes ${receiverAt(BRIDGE)} ${RECEIVER_KIND} && docker compose up -d`,
+    cli: `docker compose --project-directory ${PROJECT} exec engine /.fettle/fettle`,
+  },
+};
+
+/** The user is root, because the engine must be able to raise its priority. */
+const LOG_IN = 'systemctl start user@0 && env -i -C /srv HOME=/root PATH=/usr/local/bin:/usr/bin $(cat /run/nvml.env 2>/dev/null)';
+const IN_PLACE = { isFettle: true, interval: 30, port: ENGINE_PORT };
+
+/** @type {Record<string, Guard>} */
+const WAY_GUARDS = {
+  command_in_place: {
+    ...IN_PLACE, isParent: true, cli: WAYS.command.cli, files: () => userManagerFiles,
+    command: (launch) => `systemctl disable --now engine && ${LOG_IN} ${WAYS.command.install(launch)}`,
+  },
+  unit_in_place: { ...IN_PLACE, command: WAYS.unit.install },
+  compose_in_place: {
+    ...IN_PLACE, isParent: true, inCompose: true, cli: WAYS.compose.cli,
+    command: (launch) => `cd ${PROJECT} && ${WAYS.compose.install(launch)}`,
+  },
+};
+
 /** @type {Record<string, Guard>} */
 const GUARDS = {
-  gateway: { isFettle: true, interval: 30, port: GATEWAY_PORT, command: `${SETUP} ${LISTEN} && ${HAS_UNIT}` },
-  fettle: { isFettle: true, interval: 30, command: `${SETUP} --no-gateway && ${HAS_UNIT}` },
-  up: { isFettle: true, isParent: true, interval: 30, port: GATEWAY_PORT, command: UP },
-  up_direct: { isFettle: true, isParent: true, interval: 30, command: UP },
-  compose: { isFettle: true, inCompose: true, interval: 30, port: GATEWAY_PORT, command: `${SETUP} ${LISTEN} && fettle spec | grep llm/engine` },
-  compose_image: {
-    isFettle: true, inCompose: true, isImage: true, interval: 30, port: GATEWAY_PORT, command: SETUP_IN_COMPOSE,
-    files: () => ({ '/usr/bin/fettle': FETTLE_IN_COMPOSE }),
-  },
-  member: { isFettle: true, inCluster: true, interval: 30, port: GATEWAY_PORT, command: 'fettle status' },
-  unit: { interval: 0, command: 'true', restart: 'Restart=always\nRestartSec=3' },
-  script: { interval: 30, command: 'systemd-run --unit guard /srv/script', files: (engine) => ({ '/srv/script': script(engine) }) },
+  ...WAY_GUARDS,
+  gateway: { isFettle: true, interval: 30, port: GATEWAY_PORT, command: () => `${SETUP} ${LISTEN} && ${HAS_UNIT}` },
+  fettle: { isFettle: true, interval: 30, command: () => `${SETUP} --no-gateway && ${HAS_UNIT}` },
+  up: { isFettle: true, isParent: true, interval: 30, port: GATEWAY_PORT, command: up },
+  up_direct: { isFettle: true, isParent: true, interval: 30, command: up },
+  compose: { isFettle: true, inCompose: true, interval: 30, port: GATEWAY_PORT, command: () => `${SETUP} ${LISTEN} && fettle spec | grep llm/engine` },
+  compose_image: { isFettle: true, inCompose: true, isImage: true, interval: 30, port: GATEWAY_PORT, cli: FETTLE_IN_IMAGE, command: () => SETUP_IN_COMPOSE },
+  member: { isFettle: true, inCluster: true, interval: 30, port: GATEWAY_PORT, command: () => 'fettle status' },
+  unit: { interval: 0, command: () => 'true', restart: 'Restart=always\nRestartSec=3' },
+  script: { interval: 30, command: () => 'systemd-run --unit guard /srv/script', files: (engine) => ({ '/srv/script': script(engine) }) },
   monit: {
     interval: 10,
-    command: `chmod 600 /srv/monitrc && ${SHARED}/monit -t -c /srv/monitrc && systemd-run --unit guard ${SHARED}/monit -I -c /srv/monitrc`,
+    command: () => `chmod 600 /srv/monitrc && ${SHARED}/monit -t -c /srv/monitrc && systemd-run --unit guard ${SHARED}/monit -I -c /srv/monitrc`,
     files: (engine) => ({ '/srv/monitrc': MONITRC, '/srv/check': monitCheck(engine) }),
   },
 };
 
-module.exports = { CLUSTER, GUARDS, IMAGE_FILE, NTFY, RECEIVER_PORT, formCluster };
+/** Where the engine listens. @type {(guard: {inCompose?: boolean, inCluster?: boolean}) => string} */
+const engineIp = (guard) => (guard.inCompose || guard.inCluster ? '0.0.0.0' : '127.0.0.1');
+
+module.exports = { CLUSTER, GUARDS, IMAGE_FILE, NTFY, RECEIVER_PORT, WAYS, WAY_GUARDS, engineIp, formCluster };

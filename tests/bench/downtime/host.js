@@ -13,9 +13,9 @@ const { SystemdHost, addFiles } = require('../../support/js/systemd_host.js');
 const { playScene } = require('../lib/scenes.js');
 const { CASES } = require('./cases.js');
 const device = require('./device.js');
-const { ENGINES, ENGINE_NICE, GGUF, OLLAMA_TEMPLATE, SHARED } = require('./engines.js');
-const { formOf } = require('./forms.js');
-const { CLUSTER, GUARDS, IMAGE_FILE, formCluster } = require('./guards.js');
+const { ENGINES, ENGINE_HOME, ENGINE_NICE, GGUF, OLLAMA_TEMPLATE, SHARED } = require('./engines.js');
+const { PROGRAMS: ENGINE_PROGRAMS, formOf } = require('./forms.js');
+const { CLUSTER, GUARDS, IMAGE_FILE, engineIp, formCluster } = require('./guards.js');
 const { HOSTS } = require('./host_kinds.js');
 
 /**
@@ -31,9 +31,11 @@ const SOURCES = ['bench/downtime', 'bench/lib', 'bench/traffic', 'support/js', '
 const SET_UP_MS = 400_000;
 const BEYOND_LIMIT_MS = 1_800_000;
 const PRIORITY = `echo ${ENGINE_NICE} >/proc/self/autogroup; renice -n ${ENGINE_NICE} -p $$ >/dev/null`;
-const EVIDENCE = `cat /run/setup.log /run/users.log /run/nvml.state; fettle events; fettle nodes; fettle incidents 1; fettle doctor
-fettle nodes "$(fettle nodes | awk 'NR == 2 {print $1}')"
+/** @type {(cli?: string) => string} */
+const evidence = (cli = 'fettle') => `cat /run/setup.log /run/users.log /run/nvml.state; ${cli} events; ${cli} nodes; ${cli} incidents 1; ${cli} doctor
+${cli} nodes "$(${cli} nodes | awk 'NR == 2 {print $1}')"
 journalctl --no-pager -o short-monotonic -n 1000 _PID=1 + _SYSTEMD_UNIT=fettled.service + _SYSTEMD_UNIT=fettle-gateway.service + _SYSTEMD_UNIT=guard.service
+journalctl --no-pager -o short-monotonic -n 2000 _SYSTEMD_USER_UNIT=fettle-up-chat.service
 journalctl --no-pager -o short-monotonic -n 2000 -u engine
 [ ! -S /run/docker.sock ] || docker ps -q | xargs -n 1 docker logs --timestamps --tail 2000 2>&1`;
 
@@ -55,30 +57,40 @@ async function makeImage(folder) {
   await runToEnd(path.join(ROOT, 'package/make_image.sh'), [root, version, path.join(folder, path.basename(IMAGE_FILE))], SET_UP_MS);
 }
 
-/** Fills the folder that each host sees at SHARED. @param {string} folder @param {Cell[]} cells */
+/**
+ * Puts what these engines need into the folder that each host sees at SHARED.
+ * @param {string} folder
+ * @param {string[]} engines
+ * @param {boolean} withDocker
+ */
+async function shareEngines(folder, engines, withDocker) {
+  fs.chmodSync(folder, 0o755);
+  if (withDocker) fs.cpSync(Docker.shared, folder, { recursive: true, verbatimSymlinks: true });
+  for (const source of SOURCES) fs.cpSync(path.join(ROOT, 'tests', source), path.join(folder, 'tests', source), { recursive: true });
+  writeModel(path.join(folder, path.basename(GGUF)), { continues: true });
+  if (engines.every((engine) => ENGINES[engine].isEmulated)) return;
+  fs.writeFileSync(path.join(folder, 'Modelfile'), OllamaServer.modelfile(GGUF, OLLAMA_TEMPLATE));
+  // The engines bring their own libstdc++.
+  const flags = ['-std=c++23', '-O1', '-shared', '-fPIC', '-static-libstdc++', '-static-libgcc', '-Wl,--exclude-libs,ALL'];
+  await runToEnd('g++', [...flags, '-o', path.join(folder, 'device.so'), path.join(__dirname, 'device.cc')], SET_UP_MS);
+}
+
+/** Fills that folder for the benchmark. @param {string} folder @param {Cell[]} cells */
 async function share(folder, cells) {
   const missing = cells.map(({ engine }) => engine !== 'vllm' && unavailable(engine)).find(Boolean);
   if (missing) throw new Error(`the benchmark ${missing}`);
-  fs.chmodSync(folder, 0o755);
   const guards = cells.map(({ guard }) => GUARDS[guard]);
+  const withDocker = guards.some((guard) => guard.inCompose);
+  if (withDocker && Docker.skip(__filename)) throw new Error('the guards in Compose cannot run; choose others with --guards');
   if (guards.some((guard) => guard.isFettle)) copyFettle(path.join(folder, 'fettle'));
   if (guards.some((guard) => guard.isImage)) await makeImage(folder);
-  if (guards.some((guard) => guard.inCompose)) {
-    if (Docker.skip(__filename)) throw new Error('the guards compose and compose_image cannot run; choose others with --guards');
-    fs.cpSync(Docker.shared, folder, { recursive: true, verbatimSymlinks: true });
-  }
   if (cells.some(({ host }) => HOSTS[host].gpu)) {
     if (nvml.missing()) throw new Error(`a host with a GPU cannot run, because ${nvml.missing()}`);
     fs.cpSync(nvml.LIBRARY, path.join(folder, 'nvml', path.basename(nvml.LIBRARY)), { dereference: true });
   }
   if (process.env.FETTLE_NTFY) fs.copyFileSync(process.env.FETTLE_NTFY, path.join(folder, 'ntfy'));
   if (cells.some(({ guard }) => guard === 'monit')) fs.copyFileSync(MONIT, path.join(folder, 'monit'));
-  for (const source of SOURCES) fs.cpSync(path.join(ROOT, 'tests', source), path.join(folder, 'tests', source), { recursive: true });
-  writeModel(path.join(folder, path.basename(GGUF)), { continues: true });
-  fs.writeFileSync(path.join(folder, 'Modelfile'), OllamaServer.modelfile(GGUF, OLLAMA_TEMPLATE));
-  // The engines bring their own libstdc++.
-  const flags = ['-std=c++23', '-O1', '-shared', '-fPIC', '-static-libstdc++', '-static-libgcc', '-Wl,--exclude-libs,ALL'];
-  await runToEnd('g++', [...flags, '-o', path.join(folder, 'device.so'), path.join(__dirname, 'device.cc')], SET_UP_MS);
+  await shareEngines(folder, cells.map(({ engine }) => engine), withDocker);
 }
 
 /** The package's units and users. @returns {Record<string, string>} */
@@ -101,26 +113,41 @@ function addFettle(tree) {
   for (const program of PROGRAMS) addLink(tree, program, `${SHARED}/fettle${program}`);
 }
 
-/** @param {string} tree @param {Cell} cell */
-function addEngine(tree, cell) {
-  const [engine, guard, program] = [ENGINES[cell.engine], GUARDS[cell.guard], engineProgram(cell.engine)];
-  const ip = guard.inCompose || guard.inCluster ? '0.0.0.0' : '127.0.0.1';
+/**
+ * Adds the engine, and the unit or the Compose project that runs it. The engine's name leads to a start script, which
+ * serves the device and then becomes the real program.
+ * @param {string} tree
+ * @param {Omit<import('./forms.js').Settings, 'program'> & {engine: string, inCompose?: boolean, hasPriority?: boolean}} wanted
+ */
+function addEngine(tree, { engine, inCompose, hasPriority, ...settings }) {
+  const program = engineProgram(engine);
   addFiles(tree, {
-    '/srv/start': `#!/bin/sh
+    [`${ENGINE_PROGRAMS}/${settings.launch.words[0]}`]: `#!/bin/sh
+case " $* " in *" serve "* | *" --model "*) ;; *) exec ${program} "$@" ;; esac
 printf . >>${device.STARTS}
 read -r pid _ <${device.HOST_PROC}/self/stat
 echo $pid >${device.MAIN_PID}
 [ -e ${device.NO_START} ] && { echo "CUDA error: out of memory" >&2; exit 1; }
 rm ${device.START_HANGS} 2>/dev/null && exec sleep infinity
-${CASES[cell.case].disturbs ? '' : PRIORITY}
-exec env -u LD_LIBRARY_PATH ${engine.command(program, ip, CASES[cell.case].machine)}
+${hasPriority ? PRIORITY : ''}
+exec env -u LD_LIBRARY_PATH HOME=${ENGINE_HOME} ${ENGINES[engine].onDevice(program)} "$@"
 `,
+    ...formOf({ inCompose }).files({ ...settings, program }),
+  });
+  fs.mkdirSync(path.join(tree, ENGINE_HOME), { recursive: true });
+  addLink(tree, device.HOST_PROC, '/proc');
+  if (inCompose) Docker.furnish(tree);
+}
+
+/** @param {string} tree @param {Cell} cell */
+function addEngineOfCell(tree, cell) {
+  const [engine, guard, { machine, disturbs }] = [ENGINES[cell.engine], GUARDS[cell.guard], CASES[cell.case]];
+  const launch = engine.launch(engineIp(guard), machine);
+  addEngine(tree, { engine: cell.engine, launch, unit: guard.restart, inCompose: guard.inCompose, hasPriority: !disturbs });
+  addFiles(tree, {
     '/etc/systemd/system/fettled.service.d/nvml.conf': '[Service]\nEnvironmentFile=-/run/nvml.env\n',
-    ...formOf(guard).files(program, guard.restart),
     ...guard.files?.(engine),
   });
-  addLink(tree, device.HOST_PROC, '/proc');
-  if (guard.inCompose) Docker.furnish(tree);
 }
 
 /** @type {(scene: Scene, cell: Cell, shared: string) => Promise<SystemdHost[]>} the engine's host first */
@@ -129,7 +156,7 @@ async function bootHosts(scene, cell, shared) {
   const hosts = [];
   for (const name of guard.inCluster ? CLUSTER : ['gpu1']) {
     const host = await SystemdHost.boot(scene, (/** @type {string} */ tree) => {
-      if (hosts.length === 0) addEngine(tree, cell);
+      if (hosts.length === 0) addEngineOfCell(tree, cell);
       if (guard.isFettle && !guard.isImage) addFettle(tree);
     }, shared);
     // Setup would otherwise find the HAProxy that the machine has for other tests.
@@ -168,10 +195,10 @@ const runCell = (cell, { shared, keep, onSetUp }) => playScene(async (/** @type 
   await scene.bus.until('the case ends', 1000 * cell.limit + BEYOND_LIMIT_MS, () => ended);
   if (keep) {
     const name = [cell.case, cell.engine, cell.guard, cell.host, cell.start, cell.phase].join('-');
-    const evidence = await Promise.all(hosts.slice(0, 2).map((one) => one.run('sh', '-c', EVIDENCE).catch(String)));
-    fs.writeFileSync(path.join(keep, `${name}.log`), evidence.join(''));
+    const texts = await Promise.all(hosts.slice(0, 2).map((one) => one.run('sh', '-c', evidence(GUARDS[cell.guard].cli)).catch(String)));
+    fs.writeFileSync(path.join(keep, `${name}.log`), texts.join(''));
   }
   return JSON.parse(/^\{.*/m.exec(output)?.[0] ?? '{"error": "the driver has crashed"}');
 });
 
-module.exports = { runCell, share };
+module.exports = { addEngine, engineProgram, evidence, runCell, share, shareEngines };

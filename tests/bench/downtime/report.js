@@ -5,7 +5,7 @@ const { median, round } = require('../lib/figures.js');
 const { table } = require('../lib/tables.js');
 const { CASES, GROUPS } = require('./cases.js');
 const { ENGINES } = require('./engines.js');
-const { GUARDS } = require('./guards.js');
+const { GUARDS, WAY_GUARDS } = require('./guards.js');
 const { HOSTS, hostForRivals } = require('./host_kinds.js');
 
 const RATIO_MAX = 0.5;
@@ -13,6 +13,8 @@ const TIE_SECONDS = 1;
 /** The quiet host's sums that were published for 0.5.0, by guard and engine. @type {Record<string, Record<string, number>>} */
 const RELEASED_TOTALS = { gateway: { llamacpp: 438, ollama: 384, vllm: 392 }, fettle: { llamacpp: 415, ollama: 423, vllm: 418 } };
 const TOTAL_GROWTH_MAX = 1.1;
+/** A way's median of at least so many runs may be this factor of the quickest way's, plus these seconds. */
+const WAY_LIMIT = { runs: 3, factor: 1.25, seconds: 10 };
 
 /**
  * tests/bench/README.md explains the fields.
@@ -135,6 +137,22 @@ const rivalWins = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.
 /** @type {<T>(text: string, judged: T[], missOf: (one: T) => string | false) => Requirement} */
 const requirement = (text, judged, missOf) => ({ text, judged: judged.length, misses: judged.flatMap((one) => missOf(one) || []) });
 
+/** Each way's median and its limit, in the common faults that all ways have run often enough. @param {Run[]} runs */
+function waysOf(runs) {
+  const ways = Object.keys(WAY_GUARDS);
+  return rowsOf(runs, GROUPS.common).filter(({ by }) => ways.every((guard) => by[guard]?.length >= WAY_LIMIT.runs)).flatMap(({ by, ...row }) => {
+    const medians = ways.map((guard) => spreadOf(by[guard]).median_s);
+    const allowed = round(WAY_LIMIT.factor * Math.min(...medians) + WAY_LIMIT.seconds);
+    return ways.map((guard, i) => ({ ...row, guard, seconds: medians[i], allowed }));
+  });
+}
+
+/** @type {(way: ReturnType<typeof waysOf>[number]) => string | false} */
+function slowWay(way) {
+  if (way.seconds === Infinity) return `${nameOf(way)}: not cured`;
+  return way.seconds > way.allowed && `${nameOf(way)}: ${way.seconds} s, allowed ${way.allowed} s`;
+}
+
 /** @type {(all: Run[], sums: ReturnType<typeof sumsAgainst>, totals: ReturnType<typeof totalsOf>) => Requirement[]} */
 function requirementsOf(all, sums, totals) {
   const runs = all.filter((run) => !run.error && GUARDS[run.guard].isFettle);
@@ -152,6 +170,7 @@ function requirementsOf(all, sums, totals) {
       (one) => (!one.exact || one.seconds > TOTAL_GROWTH_MAX * one.released) && totalText(one)),
     requirement(`the sum is at most ${RATIO_MAX} of the script's, with a quick start`,
       sums.filter((one) => one.rival === 'script' && one.complete && one.start === 0), (one) => (!one.exact || one.ratio > RATIO_MAX) && sumText(one)),
+    requirement(`each way's median is at most ${WAY_LIMIT.factor} times the quickest way's, plus ${WAY_LIMIT.seconds} s`, waysOf(runs), slowWay),
     requirement('no healthy engine is restarted', runs.filter((run) => !CASES[run.case].rule), (run) => run.restarts > 0 && nameOf(run)),
     requirement('behind the gateway, no request of a waiting client fails', runs.filter((run) => GUARDS[run.guard].port),
       (run) => run.lost_waiting > 0 && `${nameOf(run)}: ${run.lost_waiting}`),

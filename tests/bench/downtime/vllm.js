@@ -5,9 +5,10 @@
 const { fork } = require('node:child_process');
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { parseArgs } = require('node:util');
 const { Engine } = require('../../support/js/engine/engine.js');
 const device = require('./device.js');
-const { ENGINES, ENGINE_PORT, GGUF } = require('./engines.js');
+const { ENGINES, GGUF } = require('./engines.js');
 
 const SLICE_MS = 200;
 
@@ -34,12 +35,13 @@ async function readWeights(seconds) {
 }
 
 async function serve() {
-  process.title = `vllm serve --port ${ENGINE_PORT}`;
+  const { host, port } = parseArgs({ allowPositionals: true, options: { host: { type: 'string' }, port: { type: 'string' } } }).values;
+  process.title = `vllm ${process.argv.slice(2).join(' ')}`;
   const core = fork(__filename, ['core']);
   device.beginLoad(Number(core.pid));
   let state = device.state();
   const { step, prefill, load } = state;
-  const server = new Engine({ machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
+  const server = new Engine({ host, machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
   setInterval(() => {
     const works = server.port === 0 || state.hung || server.jobs.length > 0;
     if (works && state.cpuShare > 0) core.send(state.cpuShare * SLICE_MS);
@@ -53,7 +55,7 @@ async function serve() {
   // A hung vLLM closes its port at SIGTERM, and does not exit.
   process.on('SIGTERM', () => (state.hung ? server.http.close() : process.exit(0)));
   await readWeights(load);
-  await server.start(ENGINE_PORT);
+  await server.start(Number(port));
 }
 
 if (process.argv[2] === 'core') runCore();

@@ -78,7 +78,7 @@ class Docker extends ContainerRuntime {
     // The host's root is an overlay of the machine's, whose client, settings and name server are not wanted.
     await host.run('sh', '-ec', `rm -rf /usr/local/bin/docker /root/.docker /var/lib/docker /var/lib/containerd
       rm -f /etc/resolv.conf; echo nameserver ${BRIDGE} >/etc/resolv.conf
-      groupadd --force --system docker; mount --make-rshared /; systemctl start docker
+      groupadd --force --system docker; mount --make-rshared /; systemctl enable --now docker
       systemd-run --quiet --unit name-server ${process.execPath} /opt/name_server.js ${BRIDGE}`);
     const docker = new Docker(host, 'docker', SOCKET);
     await docker.importEngine();
@@ -107,4 +107,4 @@ class Docker extends ContainerRuntime {
   }
 }
 
-module.exports = { Docker, EVENTS };
+module.exports = { BRIDGE, Docker, EVENTS };

@@ -46,6 +46,15 @@ test('the sum leaves out what the script does not cure, and is judged only if al
   assert.match(reportOf(runs(4).slice(1).map(run)).text, /not measured {2}the sum/);
 });
 
+test("each way's median of three runs may be 1.25 times the quickest's, plus 10 s", () => {
+  const way = (name, ...times) => times.map((time) => ({ case: 'hang', guard: `${name}_in_place`, down_s: time, cured: time < 360, stop_s: 400 }));
+  const others = [...way('command', 8, 20, 21), ...way('unit', 22, 22, 300)];
+  assert.deepEqual(misses(...others, ...way('compose', 1, 35, 35)), []);
+  assert.deepEqual(misses(...others, ...way('compose', 1, 36, 36)), ['hang, ollama, compose_in_place: 36 s, allowed 35 s']);
+  assert.ok(misses(...['command', 'unit', 'compose'].flatMap((name) => way(name, 1, 360, 360))).includes('hang, ollama, unit_in_place: not cured'));
+  assert.match(reportOf([...others, ...way('compose', 36, 36)].map(run)).text, /not measured {2}each way/);
+});
+
 test('the report has the median and the worst, and a run without a cure is the worst', () => {
   const report = (...runs) => reportOf(runs.map((more) => run({ case: 'spin', seed: 7, ...more })));
   const { text, downtimes } = report({ down_s: 50 }, { down_s: 300 }, { down_s: 48 });
