@@ -31,7 +31,7 @@ set(serial
 set(slow agents alertmanager_restart compaction containers cut_off director_faults
   divert_group drift files gateway_timeouts late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart setup_podman
-  soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs)
+  soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs ways)
 list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived log_sources one_host_grows second_month two_boxes up_engines up_month up_trial up_unattended up_web_ui)
 list(APPEND slow adopted_start compose_in_place gateway_real_routing own_servers setup_compose setup_in_place stop_and_logs)
@@ -40,7 +40,7 @@ foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(adopted_start|compose_in_place|containers|cookbook|gateway_unit|heal|log_sources|nginx_host|one_host_grows|one_slot|process|proxy|restart|second_host|second_month|setup_haproxy|setup_compose|setup_in_place|setup_podman|soak|stop_and_logs|systemd|package|limping|sandbox|two_boxes|unit_kinds|up_month|up_trial|upgrade|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(adopted_start|compose_in_place|containers|cookbook|gateway_unit|heal|log_sources|nginx_host|one_host_grows|one_slot|process|proxy|restart|second_host|second_month|setup_haproxy|setup_compose|setup_in_place|setup_podman|soak|stop_and_logs|systemd|package|limping|sandbox|two_boxes|unit_kinds|up_month|up_trial|upgrade|ways|tutorial.*)$")
     continue()
   endif()
   set(alone "")
@@ -75,6 +75,7 @@ quick_part(two_boxes "^an agent's operator")
 quick_part(up_trial "^a new command")
 quick_part(up_unattended "^a stop outlasts|^failing starts|^two names|^status hides|^uninstall|^a new model|^a script|^no restart|^a removed folder")
 quick_part(warning_signs "^the probe system|^a full disk")
+quick_part(ways "^without Docker")
 
 fettle_mostly_waits(e2e_two_boxes_quick e2e_unit_kinds)
 set_tests_properties(e2e_up_command e2e_wrong_responses PROPERTIES COST 100) # long, so they start early
@@ -107,7 +108,7 @@ endblock()
 fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT STEPS=out,one,well,two,back MOMENTS=20)
 fettle_slow(e2e_killed_moments_repair)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
-  set_tests_properties(e2e_second_month e2e_tutorial e2e_tutorial_containers PROPERTIES TIMEOUT 3000)
+  set_tests_properties(e2e_second_month e2e_tutorial e2e_tutorial_containers e2e_ways PROPERTIES TIMEOUT 3000)
 endif()
 set_tests_properties(e2e_gateway_engines e2e_up_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-slow-sync)
