@@ -70,10 +70,13 @@ def combine_sampled_and_draft_tokens_cpu(inputs: Tensor, rows: Tensor, sampled: 
 
 @kernel
 def post_update_cpu(rows: Tensor, computed: Tensor, last: Tensor, _counts: Tensor | None,
-                    sampled: Tensor, how_many: Tensor, _rejected: Tensor, starts: Tensor,
+                    sampled: Tensor, how_many: Tensor, _rejected: Tensor, starts: Tensor | None,
                     tokens: Tensor, lengths: Tensor) -> None:
-    for place, (row, begin, end) in enumerate(requests(rows, starts)):
-        computed[row] += end - begin
+    for place, row in enumerate(rows.tolist()):
+        if row < 0:
+            continue
+        if starts is not None:  # an earlier stage of a pipeline has counted them already
+            computed[row] += starts[place + 1] - starts[place]
         if how_many[place]:
             last[row] = tokens[row, lengths[row]] = sampled[place, 0].item()
             lengths[row] += 1

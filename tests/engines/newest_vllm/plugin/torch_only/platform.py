@@ -16,6 +16,7 @@ class Platform(CpuPlatform):
     def check_and_update_config(cls, config: Any) -> None:
         super().check_and_update_config(config)
         config.parallel_config.worker_cls = "torch_only.kernels.CPUWorker"
-        # As with one GPU, the model runs in the EngineCore process.
-        config.parallel_config.distributed_executor_backend = "uni"
+        if config.parallel_config.nnodes == 1:
+            # As with one GPU, the model runs in the EngineCore process.
+            config.parallel_config.distributed_executor_backend = "uni"
         config.compilation_config.custom_ops = ["none"]
