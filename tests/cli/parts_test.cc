@@ -50,6 +50,8 @@ TEST(PartRoles, OtherCommandsAreNoWorkers) {
 std::string unlisted(const std::vector<std::optional<spec::PartRole>>& found, const Words& hosts) {
   std::vector<spec::PartRole> roles;
   std::vector<core::PartSpec> listed;
+  roles.reserve(found.size());
+  listed.reserve(hosts.size());
   for (const auto& one : found) roles.push_back(one.value());
   for (const std::string& host : hosts) listed.push_back({host, "a.service"});
   return spec::unlisted_parts(roles, listed);
