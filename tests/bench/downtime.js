@@ -9,7 +9,7 @@ const { CASES, GROUPS } = require('./downtime/cases.js');
 const { draw } = require('./downtime/draws.js');
 const { ENGINES } = require('./downtime/engines.js');
 const { GUARDS, WAY_GUARDS } = require('./downtime/guards.js');
-const { runCell, share } = require('./downtime/host.js');
+const { runCell, runsInParts, share } = require('./downtime/host.js');
 const { HOSTS, hostForRivals } = require('./downtime/host_kinds.js');
 const { reportOf } = require('./downtime/report.js');
 const { readOptions } = require('./lib/options.js');
@@ -34,7 +34,8 @@ const USAGE = `usage: ./dev bench downtime [OPTIONS]
                        beside a command: up (fettle up -- ENGINE), up_direct (users go past the gateway)
                        beside Compose: compose (from the package), compose_image (in Compose too)
                        on four hosts: member (users enter at another host)
-                       rivals: unit, script, monit
+                       one model on two hosts: parts, parts_reversed (the spec lists the worker first)
+                       rivals: unit, script, monit; on two hosts: parts_unit
   --hosts HOST,…       ${Object.keys(HOSTS).join(', ')}, or all (quiet; with --report, all)
   --runs N             runs of each fault (3); a healthy case runs once
   --seed S             draws each fault's moment, a hang's place and the length of responses (a new one)
@@ -90,6 +91,8 @@ const hostsOf = (guard, hosts) => (GUARDS[guard].isFettle ? hosts : [...new Set(
 
 /** @type {(cell: Cell) => boolean} */
 function canRun({ case: name, engine, guard, host }) {
+  if (GUARDS[guard].inParts) return host === 'quiet' && GROUPS.parts.includes(name) && runsInParts(engine);
+  if (CASES[name].atWorker) return false;
   const isPlain = !GUARDS[guard].inCompose && !GUARDS[guard].inCluster;
   if (host !== 'quiet' && !isPlain) return false;
   if (ENGINES[engine].isEmulated && (CASES[name].real || host !== 'quiet' || !isPlain)) return false;

@@ -17,6 +17,7 @@ set -euo pipefail
 
 readonly up_seconds=90
 readonly gone_seconds=20
+readonly off_seconds=3600 # a host stays without power while its folder has the file `off`
 readonly rebooted=129 # the exit status after SIGHUP
 
 usage() {
@@ -187,6 +188,7 @@ power() {
     mkdir "$(cgroup_of "$folder")"
     code=0
     (start_init "$folder" "$shared") || code=$?
+    if [ -e "$folder/off" ] && until_so "$off_seconds" test ! -e "$folder/off"; then code=$rebooted; fi
   done
   exit "$code"
 }

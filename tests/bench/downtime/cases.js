@@ -31,6 +31,7 @@ const { HOSTS } = require('./host_kinds.js');
  *   A healthy case has none
  * @property {boolean} [includesStop] the rule's time lasts until the faulty process has ended
  * @property {boolean} [hangs] a thread of the running engine does
+ * @property {string} [atWorker] the fault that the worker of a model in two parts gets
  * @property {boolean} [real] it needs a real engine
  * @property {string} [capture] of the compiler that it replays
  * @property {boolean} [baseline] Fettle first gets time to learn the engine's speed
@@ -43,6 +44,7 @@ const FAST = { step: 0.02, prefill: 2000, every: 7.3 };
 /** @type {Machine} */
 const SLOW = { step: 0.15, prefill: 25, every: 14.3, context: 16384, isSlow: true };
 const NO_START_SECONDS = 120;
+const OFF_SECONDS = 90; // a host without power
 const CANARY = 30; // its interval
 const POLLS = 10; // two intervals of the probe `progress`
 const NOTICE = 3; // of an exit, and of the engine's return
@@ -57,7 +59,7 @@ const CASES = {
   // Without the gateway, only a canary may show that the engine has work.
   hang: { machine: FAST, seconds: 30, hangs: true, rule: ({ guard }) => 20 + POLLS + (GUARDS[guard].port ? 0 : CANARY) },
   spin: { machine: FAST, seconds: 60, hangs: true, includesStop: true, rule: ({ host }) => HOSTS[host].spin },
-  stop: { machine: FAST, seconds: 30, real: true, includesStop: true, rule: () => 30 },
+  stop: { machine: FAST, seconds: 30, includesStop: true, rule: () => 30 },
   garbage: { machine: FAST, seconds: 50, rule: () => 2 * CANARY + POLLS },
   // One canary notices the slowness, and one confirms it.
   slow: { machine: FAST, seconds: 280, baseline: true, rule: () => 120 + 2 * CANARY + POLLS },
@@ -76,12 +78,18 @@ const CASES = {
   neighbour: { machine: FAST, seconds: 210, baseline: true, disturbs: true },
 };
 
+/** The faults that each part of a model in two parts gets. */
+const OF_A_PART = { crashes: ['kill', 'term'], hangs: ['hang', 'spin', 'stop'] };
+for (const name of Object.values(OF_A_PART).flat()) CASES[`worker_${name}`] = { ...CASES[name], hangs: false, atWorker: name };
+CASES.worker_power = { machine: FAST, seconds: OFF_SECONDS, atWorker: 'power', rule: () => OFF_SECONDS };
+
 const GROUPS = {
   faults: Object.keys(CASES).filter((name) => CASES[name].rule),
   healthy: Object.keys(CASES).filter((name) => !CASES[name].rule),
   summed: ['kill', 'term', 'hang', 'spin', 'garbage', 'slow', 'no_start', 'start_hangs'],
   common: ['kill', 'hang', 'spin'],
+  parts: [...Object.values(OF_A_PART).flat(), ...Object.keys(CASES).filter((name) => CASES[name].atWorker), 'slow_start'],
   compilations: Object.keys(CASES).filter((name) => CASES[name].capture),
 };
 
-module.exports = { CASES, GROUPS, NO_START_SECONDS };
+module.exports = { CASES, GROUPS, NO_START_SECONDS, OFF_SECONDS, OF_A_PART };

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
@@ -242,6 +243,7 @@ extern "C" void* ggml_backend_cpu_init() {
 }
 
 // With a BLAS backend a step has several graphs. The first one looks up the tokens' embeddings.
+// An RPC worker gets one graph for each step.
 extern "C" int ggml_graph_compute(void* graph, void* plan) {
   static const Ggml ggml;
   const auto began = DeviceClock::now();
@@ -256,7 +258,9 @@ extern "C" int ggml_graph_compute(void* graph, void* plan) {
   const bool needed = !has_logits || ggml.call<std::int64_t>("ggml_nrows", last) > 0;
   const int status = needed ? ggml.call<int>("ggml_graph_compute", graph, plan) : 0;
   if (has_logits && state.garbage) spoil_logits(ggml, last);
-  if (name(first).contains("embd")) {
+  if (std::string_view(program_invocation_short_name).contains("rpc-server")) {
+    pass_time(began, DeviceSeconds(state.step * state.slowdown), state.cpu_share, Gpu::Works);
+  } else if (name(first).contains("embd")) {
     const auto tokens = static_cast<double>(ggml.call<std::int64_t>("ggml_nrows", first));
     const double slowdown = LaterHang::of_this_thread().spares_step(state) ? 1 : state.slowdown;
     const double seconds = std::max(state.step, tokens / state.prefill) * slowdown;

@@ -1,4 +1,4 @@
-// Runs one cell inside the engine's host. It prints `serves` before it starts the guard, and goes on when its input ends.
+// Runs one cell inside the engine's host. For work on other hosts it prints `ask …`, and goes on after a line of input.
 // It prints `set up` when the costly part is over, and at last the figures as JSON.
 // Usage: node driver.js CELL_AS_JSON ENGINE_PROGRAM USERS_IP
 'use strict';
@@ -33,7 +33,7 @@ const AT_ENGINE = `127.0.0.1:${ENGINE_PORT}`;
 
 /** @type {import('./cases.js').Cell} */
 const cell = JSON.parse(process.argv[2]);
-const { seconds, rule, baseline, capture, runsBefore } = CASES[cell.case];
+const { seconds, rule, baseline, capture, runsBefore, atWorker } = CASES[cell.case];
 const machine = machineOf(cell);
 const { gpu, busy } = HOSTS[cell.host];
 const [engine, guard] = [ENGINES[cell.engine], GUARDS[cell.guard]];
@@ -59,6 +59,14 @@ async function receiveAlerts() {
   }));
 }
 
+const replies = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
+
+/** host.js does it. @param {string} what */
+async function ask(what) {
+  console.log(`ask ${what}`);
+  await replies.next();
+}
+
 /** @type {(duration: number) => Promise<void>} */
 const sleep = (duration) => sleepMs(1000 * duration);
 /** @type {(command: string) => Promise<string>} */
@@ -81,6 +89,7 @@ async function becomes(within, holds) {
 async function restartEngine(load, byFettle = guard.isParent) {
   device.configure(machine, load);
   const before = device.pid();
+  if (guard.inParts) await sh('systemctl stop engine').then(() => ask('worker restart'));
   await sh(byFettle ? `${cli} restart "$(${cli} nodes | awk 'NR == 2 {print $1}')" --force --no-wait` : form.restart);
   if (!await becomes(SET_UP, () => !isAlive(before))) throw new Error("the operator's restart did not end the engine");
   return awaitEngine(load);
@@ -100,6 +109,7 @@ async function setUp() {
   await sh(form.start);
   const prepare = engine.prepare?.(process.argv[3]);
   if (prepare) await becomes(SET_UP, () => sh(prepare).then(() => true, () => false));
+  if (guard.inParts) await awaitEngine(0);
   const start = cell.start + await restartEngine(0, false);
   const { sent, ended = 0 } = await users.ask({ counts: false, address: AT_ENGINE });
   if (device.loads() === 0 || ended - sent < (TOKENS_MIN - 2) * machine.step) throw new Error('this build of the engine does not use the emulated device');
@@ -109,8 +119,7 @@ async function setUp() {
     await sleep(runsBefore);
   }
   await receiveAlerts();
-  console.log('serves');
-  await textOf(process.stdin);
+  await ask('guard');
   fs.writeFileSync('/run/setup.log', await sh(guard.command(engine.launch(engineIp(guard), machine))));
   if (guard.isParent) await awaitEngine(cell.start);
   device.configure(machine, cell.start);
@@ -185,9 +194,13 @@ async function runFault() {
   /** @type {number | null} */
   let ended = null;
   faultyProcessEnds().then(() => (ended = round(now() - began)), abort);
-  if (CRASHES[cell.case]) CRASHES[cell.case]();
+  if (atWorker) await ask(`worker ${atWorker}`);
+  else if (CRASHES[cell.case]) CRASHES[cell.case]();
   else device.fail(/** @type {'hang'} */ (cell.case), cell.wakeup);
   const spell = busySpell();
+  /** @type {{back_s?: number}} */
+  const power = {};
+  if (atWorker === 'power') ask('worker boot').then(() => (power.back_s = round(now() - began)));
   /** When the newest process first served a user, unless it is the faulty one; else Infinity. */
   const servedAt = () => {
     const newest = device.loads();
@@ -196,7 +209,7 @@ async function runFault() {
   // Users come too seldom to show the moment of the cure, so one more client polls after a restart.
   becomes(Infinity, async () => void ((starts() > before || device.loads() > loads) && servedAt() === Infinity && await serves()));
   await becomes(Infinity, () => now() > (servedAt() === Infinity ? began + cell.limit : servedAt() + STAYS_UP));
-  const figures = { began, ended_s: ended, ...await spell };
+  const figures = { began, ended_s: atWorker ? undefined : ended, ...power, ...await spell };
   const cured = servedAt() < Infinity;
   const down = cured ? servedAt() - began : cell.limit;
   users.end();
@@ -211,8 +224,8 @@ const HEALTHY = {
   slow_start: () => restartEngine(seconds),
   overload() {
     const each = 20; // seconds
-    const ask = () => users.ask({ stream: true, tokens: Math.round(each / machine.step) });
-    return Promise.all(Array.from({ length: (engine.slots * seconds) / each }, ask));
+    const send = () => users.ask({ stream: true, tokens: Math.round(each / machine.step) });
+    return Promise.all(Array.from({ length: (engine.slots * seconds) / each }, send));
   },
   async neighbour() {
     const core = cores().last;

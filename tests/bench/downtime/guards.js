@@ -44,6 +44,8 @@ const HAS_UNIT = 'fettle spec | grep engine.service';
  * @property {boolean} [isParent] it starts the engine itself, instead of the unit
  * @property {boolean} [inCompose] Compose runs the engine, instead of the unit
  * @property {boolean} [isImage] Fettle runs from its image, and is not installed
+ * @property {boolean} [inParts] the engine has a worker on a second host
+ * @property {boolean} [isReversed] the spec lists that worker first
  * @property {boolean} [inCluster] the engine's host is a member of CLUSTER
  */
 
@@ -129,6 +131,9 @@ const WAY_GUARDS = {
   },
 };
 
+const SYSTEMD_ALONE = { interval: 0, command: () => 'true', restart: 'Restart=always\nRestartSec=3' };
+const IN_PARTS = { isFettle: true, inParts: true, interval: 30, port: GATEWAY_PORT, command: () => "fettle spec | grep 'parts:.*gpu2'" };
+
 /** @type {Record<string, Guard>} */
 const GUARDS = {
   ...WAY_GUARDS,
@@ -139,7 +144,10 @@ const GUARDS = {
   compose: { isFettle: true, inCompose: true, interval: 30, port: GATEWAY_PORT, command: () => `${SETUP} ${LISTEN} && fettle spec | grep llm/engine` },
   compose_image: { isFettle: true, inCompose: true, isImage: true, interval: 30, port: GATEWAY_PORT, cli: FETTLE_IN_IMAGE, command: () => SETUP_IN_COMPOSE },
   member: { isFettle: true, inCluster: true, interval: 30, port: GATEWAY_PORT, command: () => 'fettle status' },
-  unit: { interval: 0, command: () => 'true', restart: 'Restart=always\nRestartSec=3' },
+  parts: IN_PARTS,
+  parts_reversed: { ...IN_PARTS, isReversed: true },
+  unit: SYSTEMD_ALONE,
+  parts_unit: { ...SYSTEMD_ALONE, inParts: true },
   script: { interval: 30, command: () => 'systemd-run --unit guard /srv/script', files: (engine) => ({ '/srv/script': script(engine) }) },
   monit: {
     interval: 10,
@@ -148,7 +156,7 @@ const GUARDS = {
   },
 };
 
-/** Where the engine listens. @type {(guard: {inCompose?: boolean, inCluster?: boolean}) => string} */
-const engineIp = (guard) => (guard.inCompose || guard.inCluster ? '0.0.0.0' : '127.0.0.1');
+/** Where the engine listens. @type {(guard: {inCompose?: boolean, inCluster?: boolean, inParts?: boolean}) => string} */
+const engineIp = (guard) => (guard.inCompose || guard.inCluster || guard.inParts ? '0.0.0.0' : '127.0.0.1');
 
-module.exports = { CLUSTER, GUARDS, IMAGE_FILE, NTFY, RECEIVER_PORT, WAYS, WAY_GUARDS, engineIp, formCluster };
+module.exports = { CLUSTER, GATEWAY_PORT, GUARDS, IMAGE_FILE, NTFY, RECEIVER_PORT, WAYS, WAY_GUARDS, engineIp, formCluster, receiverAt };

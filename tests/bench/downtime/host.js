@@ -3,6 +3,7 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
+const readline = require('node:readline');
 const { OllamaServer, programOf, unavailable } = require('../../engines/servers.js');
 const { writeModel } = require('../../engines/tiny_model.js');
 const { Docker } = require('../../support/js/docker_host.js');
@@ -17,6 +18,7 @@ const { ENGINES, ENGINE_HOME, ENGINE_NICE, GGUF, OLLAMA_TEMPLATE, SHARED } = req
 const { PROGRAMS: ENGINE_PROGRAMS, formOf } = require('./forms.js');
 const { CLUSTER, GUARDS, IMAGE_FILE, engineIp, formCluster } = require('./guards.js');
 const { HOSTS } = require('./host_kinds.js');
+const { addWorker, atWorker, setUpParts } = require('./worker.js');
 
 /**
  * @typedef {import('./cases.js').Cell} Cell
@@ -143,6 +145,7 @@ exec env -u LD_LIBRARY_PATH HOME=${ENGINE_HOME} ${ENGINES[engine].onDevice(progr
 function addEngineOfCell(tree, cell) {
   const [engine, guard, { machine, disturbs }] = [ENGINES[cell.engine], GUARDS[cell.guard], CASES[cell.case]];
   const launch = engine.launch(engineIp(guard), machine);
+  if (guard.inParts) launch.words.push(...engine.parts?.head ?? []);
   addEngine(tree, { engine: cell.engine, launch, unit: guard.restart, inCompose: guard.inCompose, hasPriority: !disturbs });
   addFiles(tree, {
     '/etc/systemd/system/fettled.service.d/nvml.conf': '[Service]\nEnvironmentFile=-/run/nvml.env\n',
@@ -154,16 +157,18 @@ function addEngineOfCell(tree, cell) {
 async function bootHosts(scene, cell, shared) {
   const guard = GUARDS[cell.guard];
   const hosts = [];
-  for (const name of guard.inCluster ? CLUSTER : ['gpu1']) {
+  for (const name of (guard.inCluster && CLUSTER) || ['gpu1', ...(guard.inParts ? ['gpu2'] : [])]) {
     const host = await SystemdHost.boot(scene, (/** @type {string} */ tree) => {
       if (hosts.length === 0) addEngineOfCell(tree, cell);
+      else if (guard.inParts) addWorker(tree, cell, engineProgram(cell.engine));
       if (guard.isFettle && !guard.isImage) addFettle(tree);
     }, shared);
     // Setup would otherwise find the HAProxy that the machine has for other tests.
     await host.run('sh', '-ec', `hostname ${name}; rm -rf /etc/haproxy; systemd-sysusers`);
     hosts.push(host);
   }
-  if (guard.inCluster) await SystemdHost.connect(hosts);
+  if (hosts.length > 1) await SystemdHost.connect(hosts);
+  if (guard.inParts) await hosts[1].run('systemctl', 'enable', '--now', 'engine');
   if (guard.inCompose) await Docker.start(hosts[0]);
   return hosts;
 }
@@ -175,30 +180,41 @@ async function bootHosts(scene, cell, shared) {
  */
 const runCell = (cell, { shared, keep, onSetUp }) => playScene(async (/** @type {Scene} */ scene) => {
   const hosts = await bootHosts(scene, cell, shared);
-  const [host, entry] = hosts;
+  const [host, guard] = [hosts[0], GUARDS[cell.guard]];
+  const entry = guard.inCluster ? hosts[1] : undefined;
   // Linux shares the CPU out by session, so the users of all hosts must not be in one.
   const driver = host.spawn('setsid', '--wait', process.execPath, `${SHARED}/tests/bench/downtime/driver.js`,
     JSON.stringify(cell), engineProgram(cell.engine), entry?.address ?? '127.0.0.1');
-  let [output, ended] = ['', false];
-  driver.stdout.on('data', (text) => {
-    output += text;
-    if (output.includes('set up')) onSetUp();
-    scene.bus.changed();
-  });
-  driver.once('close', () => {
+  let figures = '{"error": "the driver has crashed"}';
+  const follow = async () => {
+    for await (const line of readline.createInterface({ input: driver.stdout })) {
+      if (line.startsWith('{')) figures = line;
+      if (line === 'set up') onSetUp();
+      if (line === 'ask guard' && entry) await formCluster(hosts);
+      if (line === 'ask guard' && guard.inParts) await setUpParts(hosts, guard);
+      if (line.startsWith('ask worker ')) await atWorker(hosts, line.split(' ')[2]);
+      if (line.startsWith('ask ')) driver.stdin.write('\n');
+    }
+  };
+  let ended = false;
+  driver.stdin.on('error', () => {}); // it may have ended, and has then said why
+  follow().catch((error) => (figures = JSON.stringify({ error: error.message }))).then(() => {
     ended = true;
     scene.bus.changed();
   });
-  await scene.bus.until('the engine serves', BEYOND_LIMIT_MS, () => output.includes('serves') || ended);
-  if (entry && !ended) await formCluster(hosts);
-  driver.stdin.end();
-  await scene.bus.until('the case ends', 1000 * cell.limit + BEYOND_LIMIT_MS, () => ended);
+  await scene.bus.until('the case ends', 1000 * cell.limit + 2 * BEYOND_LIMIT_MS, () => ended);
   if (keep) {
     const name = [cell.case, cell.engine, cell.guard, cell.host, cell.start, cell.phase].join('-');
-    const texts = await Promise.all(hosts.slice(0, 2).map((one) => one.run('sh', '-c', evidence(GUARDS[cell.guard].cli)).catch(String)));
+    const texts = await Promise.all(hosts.slice(0, 2).map((one) => one.run('sh', '-c', evidence(guard.cli)).catch(String)));
     fs.writeFileSync(path.join(keep, `${name}.log`), texts.join(''));
   }
-  return JSON.parse(/^\{.*/m.exec(output)?.[0] ?? '{"error": "the driver has crashed"}');
+  return JSON.parse(figures);
 });
 
-module.exports = { addEngine, engineProgram, evidence, runCell, share, shareEngines };
+/** Only some builds of llama.cpp have RPC. @type {(engine: string) => boolean} */
+function runsInParts(engine) {
+  const { parts, isEmulated } = ENGINES[engine];
+  return parts !== undefined && (isEmulated || (!unavailable(engine) && fs.existsSync(parts.workerProgram(programOf(engine)))));
+}
+
+module.exports = { addEngine, engineProgram, evidence, runCell, runsInParts, share, shareEngines };

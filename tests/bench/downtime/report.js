@@ -3,7 +3,7 @@
 
 const { median, round } = require('../lib/figures.js');
 const { table } = require('../lib/tables.js');
-const { CASES, GROUPS } = require('./cases.js');
+const { CASES, GROUPS, OF_A_PART } = require('./cases.js');
 const { ENGINES } = require('./engines.js');
 const { GUARDS, WAY_GUARDS } = require('./guards.js');
 const { HOSTS, hostForRivals } = require('./host_kinds.js');
@@ -15,6 +15,8 @@ const RELEASED_TOTALS = { gateway: { llamacpp: 438, ollama: 384, vllm: 392 }, fe
 const TOTAL_GROWTH_MAX = 1.1;
 /** A way's median of at least so many runs may be this factor of the quickest way's, plus these seconds. */
 const WAY_LIMIT = { runs: 3, factor: 1.25, seconds: 10 };
+/** A model in two parts may take these seconds more for a crash than under systemd alone, and this factor of one host's time for a hang. */
+const PARTS_LIMIT = { seconds: 10, factor: 1.25 };
 
 /**
  * tests/bench/README.md explains the fields.
@@ -36,6 +38,8 @@ const nameOf = (one) => [one.case, one.engine, one.guard, one.host !== 'quiet' &
 /** @type {(list: {start: number}[]) => number[]} */
 const startsOf = (list) => [...new Set(list.map((one) => one.start))].sort((a, b) => a - b);
 const FETTLES = Object.keys(GUARDS).filter((name) => GUARDS[name].isFettle);
+/** @type {(guard: string, other: string) => boolean} */
+const isRivalOf = (guard, other) => !GUARDS[other].isFettle && GUARDS[other].inParts === GUARDS[guard].inParts;
 
 /** @type {(run: Run) => number} */
 const busyFor = (run) => HOSTS[run.host].busy ?? 0;
@@ -91,7 +95,7 @@ function tableOf(title, rows, textOf) {
 
 /** Fettle's downtime and a rival's, over the faults that the rival cures. @param {Row[]} rows @param {string} rival */
 function sumsAgainst(rows, rival) {
-  return startsOf(rows).flatMap((start) => Object.keys(ENGINES).flatMap((engine) => FETTLES.flatMap((guard) => {
+  return startsOf(rows).flatMap((start) => Object.keys(ENGINES).flatMap((engine) => FETTLES.filter((guard) => isRivalOf(guard, rival)).flatMap((guard) => {
     const measured = rows.filter((row) => row.start === start && row.engine === engine && row.by[guard] && row.by[rival]);
     const cured = measured.filter((row) => cures(row.by[rival]));
     const [ours, theirs] = [guard, rival].map((name) => sum(cured.map((row) => mean(row.by[name]))));
@@ -121,7 +125,7 @@ ${one.released ? `; 0.5.0 had ${one.released} s` : ''}`;
 
 /** @type {(rows: Row[]) => string[]} */
 const rivalSpares = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.by[guard]).flatMap((guard) => {
-  const winners = Object.entries(row.by).filter(([name, runs]) => !GUARDS[name].isFettle && restartedShare(runs) < restartedShare(row.by[guard]));
+  const winners = Object.entries(row.by).filter(([name, runs]) => isRivalOf(guard, name) && restartedShare(runs) < restartedShare(row.by[guard]));
   const theirs = winners.map(([name, runs]) => `${name} ${restartText(runs)}`).join(', ');
   return theirs ? [`${nameOf({ ...row, guard })}: restarted in ${restartText(row.by[guard])}; ${theirs}`] : [];
 }));
@@ -129,7 +133,7 @@ const rivalSpares = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => ro
 /** @type {(rows: Row[]) => string[]} */
 const rivalWins = (rows) => rows.flatMap((row) => FETTLES.filter((guard) => row.by[guard]).flatMap((guard) => {
   const ours = cures(row.by[guard]) ? spreadOf(row.by[guard]).median_s : Infinity;
-  const winners = Object.entries(row.by).filter(([name, runs]) => !GUARDS[name].isFettle && cures(runs) && spreadOf(runs).median_s < ours - TIE_SECONDS);
+  const winners = Object.entries(row.by).filter(([name, runs]) => isRivalOf(guard, name) && cures(runs) && spreadOf(runs).median_s < ours - TIE_SECONDS);
   const theirs = winners.map(([name, runs]) => `${name} ${downText(runs)} s`).join(', ');
   return theirs ? [`${nameOf({ ...row, guard })}: ${downText(row.by[guard])} s; ${theirs}`] : [];
 }));
@@ -147,6 +151,24 @@ function waysOf(runs) {
   });
 }
 
+/**
+ * The medians of a model in two parts and their limits, where the runs to compare with were made. If systemd alone does not cure a
+ * crash on two hosts, its time on one counts.
+ * @type {(runs: Run[], kind: keyof typeof OF_A_PART) => ReturnType<typeof waysOf>}
+ */
+function partsOf(runs, kind) {
+  const rows = rowsOf(runs.filter((run) => !run.error), GROUPS.parts).filter((row) => row.host === 'quiet');
+  return rows.flatMap(({ by, ...row }) => {
+    const fault = CASES[row.case].atWorker ?? row.case;
+    const oneHost = rows.find((one) => one.case === fault && one.engine === row.engine && one.start === row.start)?.by ?? {};
+    const other = (kind === 'hangs' ? [oneHost.gateway] : [by.parts_unit, by.parts_unit && oneHost.unit]).find(cures);
+    if (!OF_A_PART[kind].includes(fault) || !other) return [];
+    const time = spreadOf(other).median_s;
+    const allowed = round(kind === 'hangs' ? PARTS_LIMIT.factor * time : time + PARTS_LIMIT.seconds);
+    return FETTLES.filter((guard) => GUARDS[guard].inParts && by[guard]).map((guard) => ({ ...row, guard, seconds: spreadOf(by[guard]).median_s, allowed }));
+  });
+}
+
 /** @type {(way: ReturnType<typeof waysOf>[number]) => string | false} */
 function slowWay(way) {
   if (way.seconds === Infinity) return `${nameOf(way)}: not cured`;
@@ -160,10 +182,11 @@ function requirementsOf(all, sums, totals) {
     `${nameOf(run)}: ${run.cured ? '' : 'over '}${run.down_s} s, allowed ${round(allowedFor(run))} s`;
   const endsLate = (/** @type {Run} */ run) => (run.ended_s ?? Infinity) > allowedToEnd(run) &&
     `${nameOf(run)}: ${run.ended_s ?? `over ${run.limit}`} s, allowed ${allowedToEnd(run)} s`;
-  const withEnd = (/** @type {string} */ name) => runs.filter((run) => run.case === name && run.ended_s !== undefined);
+  const withEnd = (/** @type {string} */ name) => runs.filter((run) => run.case === name && run.ended_s !== undefined && !GUARDS[run.guard].inParts);
+  const faults = runs.filter((run) => CASES[run.case].rule);
   return [
     requirement('each run could be made', all, (run) => Boolean(run.error) && `${nameOf(run)}: ${run.error}`),
-    requirement("each fault is cured within its rule's time, plus the stop and the start", runs.filter((run) => CASES[run.case].rule), late),
+    requirement("each fault is cured within its rule's time, plus the stop and the start", faults.filter((run) => !GUARDS[run.guard].inParts), late),
     requirement('a stopped engine is ended within 30 s', withEnd('stop'), endsLate),
     requirement("a spinning engine is ended within its host's time", withEnd('spin'), endsLate),
     requirement(`the quiet host's total is at most ${TOTAL_GROWTH_MAX} times that of 0.5.0`, totals.filter((one) => one.released),
@@ -171,6 +194,9 @@ function requirementsOf(all, sums, totals) {
     requirement(`the sum is at most ${RATIO_MAX} of the script's, with a quick start`,
       sums.filter((one) => one.rival === 'script' && one.complete && one.start === 0), (one) => (!one.exact || one.ratio > RATIO_MAX) && sumText(one)),
     requirement(`each way's median is at most ${WAY_LIMIT.factor} times the quickest way's, plus ${WAY_LIMIT.seconds} s`, waysOf(runs), slowWay),
+    requirement('a model in two parts is served again', faults.filter((run) => GUARDS[run.guard].inParts), (run) => !run.cured && nameOf(run)),
+    requirement(`there, a crash takes at most ${PARTS_LIMIT.seconds} s longer than under systemd alone`, partsOf(all, 'crashes'), slowWay),
+    requirement(`there, a hang takes at most ${PARTS_LIMIT.factor} times as long as on one host`, partsOf(all, 'hangs'), slowWay),
     requirement('no healthy engine is restarted', runs.filter((run) => !CASES[run.case].rule), (run) => run.restarts > 0 && nameOf(run)),
     requirement('behind the gateway, no request of a waiting client fails', runs.filter((run) => GUARDS[run.guard].port),
       (run) => run.lost_waiting > 0 && `${nameOf(run)}: ${run.lost_waiting}`),

@@ -1,5 +1,6 @@
 // The traffic benchmark's emulated vLLM as a program, on the device of device.js. As in vLLM, a child
-// process named EngineCore uses the CPU, and the port opens only after the load.
+// process named EngineCore uses the CPU, and the port opens only after the load. With two ranks, the worker loads
+// while the head waits.
 'use strict';
 
 const { fork } = require('node:child_process');
@@ -9,14 +10,15 @@ const { parseArgs } = require('node:util');
 const { Engine } = require('../../support/js/engine/engine.js');
 const device = require('./device.js');
 const { ENGINES, GGUF } = require('./engines.js');
+const { meetHead, meetWorker } = require('./ranks.js');
 
 const SLICE_MS = 200;
 
 const cpuMs = () => Object.values(process.cpuUsage()).reduce((sum, one) => sum + one) / 1000;
 
-/** Each message asks for so many milliseconds of CPU. */
-function runCore() {
-  process.title = 'VLLM::EngineCore';
+/** Each message asks for so many milliseconds of CPU. @param {string} title */
+function runCore(title) {
+  process.title = title;
   process.on('SIGTERM', () => {}); // it ends with its parent
   process.on('message', (ms) => {
     const [enough, end] = [cpuMs() + Number(ms), performance.now() + SLICE_MS];
@@ -34,29 +36,64 @@ async function readWeights(seconds) {
   fs.closeSync(file);
 }
 
-async function serve() {
-  const { host, port } = parseArgs({ allowPositionals: true, options: { host: { type: 'string' }, port: { type: 'string' } } }).values;
+/** @type {(pid: number) => boolean} */
+const isStopped = (pid) => /\) T /.test(fs.readFileSync(`/proc/${pid}/stat`, 'utf8'));
+
+/** @param {string} title */
+function startCore(title) {
   process.title = `vllm ${process.argv.slice(2).join(' ')}`;
-  const core = fork(__filename, ['core']);
+  const core = fork(__filename, ['core', title]);
   device.beginLoad(Number(core.pid));
-  let state = device.state();
-  const { step, prefill, load } = state;
-  const server = new Engine({ host, machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
-  setInterval(() => {
-    const works = server.port === 0 || state.hung || server.jobs.length > 0;
-    if (works && state.cpuShare > 0) core.send(state.cpuShare * SLICE_MS);
-  }, SLICE_MS);
-  fs.watch(device.FOLDER, () => {
-    state = device.state();
-    server.speed = 1 / state.slowdown;
-    if (state.hung) server.setFault('hang');
-    if (state.garbage) server.setFault('garbage');
-  });
-  // A hung vLLM closes its port at SIGTERM, and does not exit.
-  process.on('SIGTERM', () => (state.hung ? server.http.close() : process.exit(0)));
-  await readWeights(load);
-  await server.start(Number(port));
+  return core;
 }
 
-if (process.argv[2] === 'core') runCore();
-else serve();
+/** A rank above 0. @param {string} head its address */
+async function work(head) {
+  const core = startCore('VLLM::Worker_TP1');
+  const compute = () => core.send(device.state().cpuShare * SLICE_MS);
+  setInterval(() => device.state().hung && device.state().cpuShare > 0 && compute(), SLICE_MS);
+  process.on('SIGTERM', () => device.state().hung || process.exit(0));
+  await meetHead(head, readWeights, () => !device.state().hung && !isStopped(Number(core.pid)) && (compute(), true));
+}
+
+/** @param {string} host @param {number} port @param {boolean} hasWorker */
+async function serve(host, port, hasWorker) {
+  const core = startCore('VLLM::EngineCore');
+  let [state, waits] = [device.state(), false];
+  const { step, prefill, load } = state;
+  const server = new Engine({ host, machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
+  const follow = () => {
+    server.speed = 1 / state.slowdown;
+    const stands = state.hung || waits || isStopped(Number(core.pid));
+    const fault = (stands && 'hang') || (state.garbage && 'garbage') || '';
+    if (fault !== server.fault) server.setFault(fault);
+  };
+  fs.watch(device.FOLDER, () => {
+    state = device.state();
+    follow();
+  });
+  // A hung vLLM closes its port at SIGTERM, and does not exit.
+  process.on('SIGTERM', () => (server.fault === 'hang' ? server.http.close() : process.exit(0)));
+  const askWorker = hasWorker ? await meetWorker(load, (now) => {
+    waits = now;
+    follow();
+  }) : () => {};
+  server.http.on('request', ({ method }) => method === 'POST' && !state.hung && askWorker());
+  setInterval(() => {
+    follow();
+    const steps = server.jobs.length > 0 && server.fault !== 'hang';
+    if (steps) askWorker();
+    if ((server.port === 0 || state.hung || steps) && state.cpuShare > 0) core.send(state.cpuShare * SLICE_MS);
+  }, SLICE_MS);
+  if (!hasWorker) await readWeights(load);
+  await server.start(port);
+}
+
+const text = /** @type {const} */ ({ type: 'string' });
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { host: text, port: text, nnodes: text, 'node-rank': text, 'master-addr': text, headless: { type: 'boolean' } },
+});
+if (positionals[0] === 'core') runCore(positionals[1]);
+else if (flags.headless) work(String(flags['master-addr']));
+else serve(String(flags.host), Number(flags.port), flags.nnodes === '2');

@@ -106,15 +106,32 @@ class SystemdHost {
   /** Joins hosts by a switch in the first one. Each gets an `address`. */
   static async connect(hosts) {
     const [first] = hosts;
-    await first.run('ip', 'link', 'add', 'eth0', 'type', 'bridge');
+    await first.run('ip', 'link', 'add', 'eth0', 'address', '02:00:00:00:00:01', 'type', 'bridge');
     for (const [i, host] of hosts.entries()) {
-      if (host !== first) {
-        await runToEnd('nsenter', ['-t', first.pid, '-n', 'ip', 'link', 'add', `port${i}`, 'up',
-          'master', 'eth0', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', host.pid]);
-      }
-      host.address = `10.77.0.${i + 1}`;
-      await host.run('sh', '-ec', `ip address add ${host.address}/24 dev eth0; ip link set eth0 up`);
+      [host.port, host.address] = [`port${i}`, `10.77.0.${i + 1}`];
+      await host.#plugInto(first);
     }
+  }
+
+  async #plugInto(first) {
+    if (this !== first) {
+      await runToEnd('nsenter', ['-t', first.pid, '-n', 'ip', 'link', 'add', this.port, 'up',
+        'master', 'eth0', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', this.pid]);
+    }
+    await this.run('sh', '-ec', `ip address add ${this.address}/24 dev eth0; ip link set eth0 up`);
+  }
+
+  /** Its processes end, and no peer hears of that. `first` has the switch. */
+  async powerOff(first) {
+    fs.writeFileSync(path.join(this.folder, 'off'), '');
+    await first.run('ip', 'link', 'delete', this.port);
+    process.kill(Number(this.pid), 'SIGKILL');
+  }
+
+  async powerOn(first) {
+    fs.rmSync(path.join(this.folder, 'off'));
+    await this.#untilUp();
+    await this.#plugInto(first);
   }
 
   run(...command) {

@@ -55,6 +55,16 @@ test("each way's median of three runs may be 1.25 times the quickest's, plus 10 
   assert.match(reportOf([...others, ...way('compose', 36, 36)].map(run)).text, /not measured {2}each way/);
 });
 
+test('a model in two parts is measured against systemd alone in a crash, and against one host in a hang', () => {
+  const parts = (name, time) => ({ case: name, guard: 'parts', down_s: time, cured: time < 360 });
+  const others = [{ case: 'worker_kill', guard: 'parts_unit', down_s: 4 }, { case: 'spin', down_s: 40 }];
+  assert.deepEqual(misses(...others, parts('worker_kill', 14), parts('worker_spin', 50), parts('worker_power', 100)), []);
+  assert.deepEqual(misses(...others, parts('worker_kill', 15), parts('worker_spin', 51), parts('worker_power', 360)),
+    ['worker_power, ollama, parts', 'worker_kill, ollama, parts: 15 s, allowed 14 s', 'worker_spin, ollama, parts: 51 s, allowed 50 s']);
+  const uncured = [{ guard: 'parts_unit', cured: false }, { guard: 'unit', down_s: 5 }];
+  assert.deepEqual(misses(...uncured, parts('kill', 16)), ['kill, ollama, parts: 16 s, allowed 15 s']);
+});
+
 test('the report has the median and the worst, and a run without a cure is the worst', () => {
   const report = (...runs) => reportOf(runs.map((more) => run({ case: 'spin', seed: 7, ...more })));
   const { text, downtimes } = report({ down_s: 50 }, { down_s: 300 }, { down_s: 48 });
