@@ -62,6 +62,7 @@ int main(int argc, char** argv) {
   add_init(app, chosen);
   add_uninstall(app, chosen);
   add_release(app, chosen);
+  add_check_reload(app, chosen);
   add_manuals(app, chosen);
   fettle::cli::arrange_help(app);
   try {

@@ -1,7 +1,7 @@
 # Completion for bash. Made by: fettle completion bash
 _fettle() {
   local -A next=(
-    ['fettle']='accept ack alert apply approve audit cancel cert completion diff doctor drain drill events freeze incidents init isolate join kv logs maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec start status stop takeover test token unfreeze uninstall up validate why'
+    ['fettle']='accept ack alert apply approve audit cancel cert check-reload completion diff doctor drain drill events freeze incidents init isolate join kv logs maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec start status stop takeover test token unfreeze uninstall up validate why'
     ['fettle accept']='@none'
     ['fettle ack']='@none'
     ['fettle alert']='test'
@@ -14,6 +14,7 @@ _fettle() {
     ['fettle cert list']='@none'
     ['fettle cert renew']='@none'
     ['fettle cert revoke']='@none'
+    ['fettle check-reload']='@none'
     ['fettle completion']='bash'
     ['fettle diff']='@none'
     ['fettle doctor']='@none'
@@ -101,6 +102,7 @@ _fettle() {
     ['fettle cancel']='--reason --no-wait'
     ['fettle cert renew']='--config'
     ['fettle cert revoke']='--except --file --reason'
+    ['fettle check-reload']='--config'
     ['fettle diff']='-f --file'
     ['fettle doctor']='--through'
     ['fettle drain']='--reason --no-wait --force --timeout'
@@ -168,6 +170,7 @@ _fettle() {
     ['fettle cert revoke --except']='@none'
     ['fettle cert revoke --file']='@files'
     ['fettle cert revoke --reason']='@none'
+    ['fettle check-reload --config']='@files'
     ['fettle diff -f']='@files'
     ['fettle diff --file']='@files'
     ['fettle doctor --through']='@none'

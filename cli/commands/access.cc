@@ -83,7 +83,30 @@ Result<std::string> invite_agent_as_voter(Client& client, const std::string& age
                                   ": upgrade all members first. See: fettle status");
 }
 
+std::optional<ordered_json> needless_invitation(const ordered_json& members,
+                                                const std::string& name, const std::string& role) {
+  for (const ordered_json& one : members.at("members")) {
+    const bool fits = role.empty() || (role == "agent") == (one.at("role") == "agent");
+    if (one.at("name") != name || !fits) continue;
+    return ordered_json{{"name", name},
+                        {"member", true},
+                        {"message", name +
+                                        " is a member already, and needs no invitation. To "
+                                        "replace its host, first run: fettle member remove " +
+                                        name}};
+  }
+  return std::nullopt;
+}
+
 int member_invite(const Common& common, const TokenOptions& options) {
+  const auto members = Client(common).get("/v1/members");
+  if (!members) return say(members.error());
+  if (const auto needless = needless_invitation(*members, options.name, options.role)) {
+    if (common.format != Format::Table) return tell(common, *needless);
+    std::fprintf(stderr, "%s\n", cell(needless->at("message")).c_str());
+    std::puts(kNothingToRun);
+    return 0;
+  }
   if (const Status good = check_others_reach_nodes(common, options.name); !good)
     return say(good.error());
   const auto answer = ask_for_token(common, "/v1/invitations", options);

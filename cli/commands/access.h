@@ -52,6 +52,12 @@ std::string two_voters_warning(const ordered_json& welcome);
 /// Gets a certificate, and writes it and the host configuration. Returns the voter's response.
 Result<ordered_json> enroll(const Common& common, const JoinOptions& options);
 
+/// A script runs this on a host that has joined, in the place of `fettle join …`.
+inline constexpr const char* kNothingToRun = "true";
+/// The response to an invitation of `name`, if that is a member in this role already; an empty
+/// `role` is any. `members`: /v1/members.
+std::optional<ordered_json> needless_invitation(const ordered_json& members,
+                                                const std::string& name, const std::string& role);
 /// `fettle join …`, for a response of /v1/invitations.
 std::string join_command(const ordered_json& invitation);
 /// The command that makes this agent a voter, on its host.

@@ -146,6 +146,7 @@ void add_alerts(CLI::App& app, Chosen& chosen);
 // verbs_host.cc
 void add_uninstall(CLI::App& app, Chosen& chosen);
 void add_release(CLI::App& app, Chosen& chosen);
+void add_check_reload(CLI::App& app, Chosen& chosen);
 void add_manuals(CLI::App& app, Chosen& chosen);
 
 // verbs_group.cc

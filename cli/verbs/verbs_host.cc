@@ -1,4 +1,5 @@
 // The verbs that belong to the installation on this host, and need no daemon.
+#include "cli/commands/check_reload.h"
 #include "cli/uninstall/uninstall.h"
 #include "cli/verbs/verbs.h"
 #include "manual/describe.h"
@@ -38,6 +39,18 @@ void add_release(CLI::App& app, Chosen& chosen) {
                    "the data directory, if the host configuration is bad or missing")
       ->type_name("DIR");
   command->callback([&] { chosen.act = [&] { return release(chosen.common, chosen.release); }; });
+}
+
+void add_check_reload(CLI::App& app, Chosen& chosen) {
+  const auto config = std::make_shared<std::string>(ReleaseOptions{}.config);
+  auto* command = app.add_subcommand(
+      "check-reload", "for `systemctl reload fettled`: fail if an edit needs `fettle apply`");
+  command->add_option("--config", *config, "host configuration")
+      ->type_name("FILE")
+      ->capture_default_str();
+  command->callback([&chosen, config] {
+    chosen.act = [&chosen, config] { return tell(chosen.common, check_reload(*config)); };
+  });
 }
 
 void add_manuals(CLI::App& app, Chosen& chosen) {

@@ -27,6 +27,9 @@ Result<Invitation> invite_host(const Common& common, const Options& options,
                                const std::string& socket) {
   Client client({.socket = socket});
   FETTLE_TRY(const ordered_json view, client.get("/v1/members"));
+  if (const auto needless =
+          needless_invitation(view, options.invite, options.three_voters ? "voter" : ""))
+    return Invitation{.join = kNothingToRun, .needless = cell(needless->at("message"))};
   const bool is_new = !client.find("member", options.invite);
   const auto agent = is_new ? missing_voter(view.at("members")) : std::nullopt;
   if (options.three_voters && !agent) {
@@ -55,6 +58,10 @@ Result<Invitation> invite_host(const Common& common, const Options& options,
 }
 
 void print_invitation(const Options& options, const Invitation& invitation) {
+  if (!invitation.needless.empty()) {
+    std::printf("\n%s\n", invitation.needless.c_str());
+    return;
+  }
   std::printf("\nWithin an hour, install the package on %s, and run this there as root:\n  %s\n",
               options.invite.c_str(), invitation.join.c_str());
   std::printf(

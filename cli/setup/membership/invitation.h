@@ -8,6 +8,7 @@ namespace fettle::cli::setup {
 
 struct Invitation {
   std::string join;                      // the command for the invited host
+  std::string needless;                  // why that command does nothing; empty: it joins
   std::string agent;                     // that becomes a voter too; empty: none does
   std::string agent_join;                // the command for that one
   bool could_have_three_voters = false;  // and the operator has not chosen that

@@ -53,7 +53,8 @@ State copy_of(const State& state, StateParts parts) {
       take(state, copy, &State::members, &State::rights, &State::audit);
       break;
     case StateParts::Spec:
-      take(state, copy, &State::spec, &State::members);
+      take(state, copy, &State::spec, &State::members, &State::had_peers);
+      if (!state.revisions.empty()) copy.revisions = {{.at = state.revisions.back().at}};
       break;
     case StateParts::Revisions:
       take(state, copy, &State::spec, &State::revisions);

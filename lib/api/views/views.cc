@@ -474,7 +474,10 @@ ordered_json files_view(const std::vector<core::SourceFile>& files) {
 }
 
 ordered_json spec_view(const core::State& state) {
-  return {{"revision", state.revision}, {"files", files_view(state.spec.sources)}};
+  return {{"revision", state.revision},
+          {"files", files_view(state.spec.sources)},
+          {"applied_at", state.revisions.empty() ? "" : to_string(state.revisions.back().at)},
+          {"needs_apply", state.had_peers}};
 }
 
 ordered_json event_view(const core::Event& event) {

@@ -200,6 +200,7 @@ UsersSay UserRequests::say(const std::string& node, Time at) const {
   const auto server = servers_.find(node);
   if (server == servers_.end()) return {.why = "the load balancer has no part in its traffic"};
   UsersSay users = judge_.say(server->second, at);
+  users.activity.is_compared = versions_.is_compared(server->second, at);
   users.counts_running = counts_running_ && unheard_.empty();
   // While the log is silent, the counters can still show that the node is worse than its peers.
   const bool speaks_for = users.outcome == Outcome::Pass || users.outcome == Outcome::Nothing;

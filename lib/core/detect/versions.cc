@@ -76,6 +76,12 @@ void VersionJudge::serves(const std::string& name, bool sends, Time at) {
   if (server->second.own) server->second.own = 0;
 }
 
+bool VersionJudge::is_compared(const std::string& name, Time at) const {
+  const auto server = servers_.find(name);
+  return server != servers_.end() && server->second.own && server->second.sends &&
+         at >= server->second.counts_from;
+}
+
 void VersionJudge::begin_anew() {
   groups_ = {};
   things_.clear();

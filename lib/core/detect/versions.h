@@ -62,6 +62,8 @@ class VersionJudge {
   /// Requests come in the order of their ends.
   void ended(const std::string& server, const EndedRequest& request, Time at);
   Compared said(Time at);
+  /// The server has the new version, and the requests that begin there now count.
+  [[nodiscard]] bool is_compared(const std::string& server, Time at) const;
 
  private:
   enum class Worse : std::uint8_t { Fails, TurnsAway, Slower, Shorter };

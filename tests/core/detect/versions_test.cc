@@ -251,5 +251,21 @@ TEST_F(Versions, OneThatIsWorseIsFoundInABusyServiceToo) {
   EXPECT_TRUE(serve(seconds(40), {.refusals = 30}));
 }
 
+TEST_F(Versions, AreComparedOnlyAtAChangedServerInTrafficAfterItsWarmUp) {
+  servers["a"] = true;
+  judge.watch(servers, compare, now);
+  judge.serves("a", false, now);
+  now = now + minutes(10);
+  EXPECT_FALSE(judge.is_compared("a", now));
+  judge.serves("a", true, now);
+  EXPECT_FALSE(judge.is_compared("a", now + compare.warm_up - seconds(1)));
+  now = now + compare.warm_up;
+  EXPECT_TRUE(judge.is_compared("a", now));
+  EXPECT_FALSE(judge.is_compared("b", now));
+  servers["a"] = false;  // the rollout has ended
+  judge.watch(servers, compare, now);
+  EXPECT_FALSE(judge.is_compared("a", now));
+}
+
 }  // namespace versions_test
 }  // namespace fettle::core

@@ -39,7 +39,9 @@ tls: {ca: ${tls}/ca.pem, ca_key: ${tls}/ca.key, cert: ${tls}/m1.pem, key: ${tls}
     await host.start();
     await m1.until(`${host.name} is a member`, async () =>
       (await m1.json('members')).members.some((one) => one.name === host.name && one.role === role));
+    assert.strictEqual(await m1.fettle(`member invite ${host.name} --role ${role}`), 'true\n');
   }
+  await assert.rejects(m1.fettle('member invite m2 --role agent'), /m2 is a member already/);
   await assert.rejects(m2.fettle('member invite m4 --role voter'), /m2 signs no certificates/);
 }
 

@@ -156,6 +156,33 @@ test('in a group a reload takes over certificates, and an agent with a wrong fil
     }),
 );
 
+test('with several voters a reload fails after an edit of the spec, and after no other', { timeout: 120000 }, () =>
+  Scene.play(async (scene) => {
+    const { group } = await Site.start(scene, { ...QUICK, nodes: ['chat-a'], cluster: {} });
+    const { file } = group.member('m1');
+    const folder = path.join(scene.folder, 'conf.d');
+    const check = () => runToEnd(FETTLE, ['check-reload', '--config', file]);
+    const advice = /exit 4.*not in force.*fettle apply -f \S*conf\.d/s;
+    const playbook = (name) =>
+      `version: 2\nplaybooks: [{name: ${name}, trigger: manual, steps: [{id: wait, action: wait.healthy}]}]\n`;
+    await group.fettle('m1', 'apply', '-f', folder);
+    assert.match(await check(), /no edit needs/);
+
+    scene.write('conf.d/more.yaml', playbook('more'));
+    fs.appendFileSync(file, '# edited with the spec\n');
+    await assert.rejects(check(), advice);
+    await assert.rejects(check(), advice, 'a second try applies nothing either');
+    fs.appendFileSync(file, '# edited alone\n');
+    assert.match(await check(), /fettle apply/);
+    await group.fettle('m1', 'apply', '-f', folder);
+    assert.match(await check(), /no edit needs/);
+
+    const elsewhere = scene.write('elsewhere.yaml', playbook('newer'));
+    await group.fettle('m2', 'apply', '-f', folder, '-f', elsewhere);
+    assert.match(await check(), /no edit needs/, 'its files are only out of date');
+  }),
+);
+
 test('a pattern that matches no file is an error with its place', { timeout: 30000 }, () =>
   Scene.play(async (scene) => {
     const site = await Site.prepare(scene);

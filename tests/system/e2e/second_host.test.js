@@ -76,6 +76,7 @@ async function finishesAfterFailure({ gpu1, gpu2, join }) {
 
   const before = [await filesOf(gpu1), await filesOf(gpu2)];
   await gpu2.sh(`${join} ${RECEIVER}`);
+  assert.match(await gpu1.sh('fettle setup --yes --invite gpu2'), /gpu2 is a member already, and needs no invitation/);
   assert.deepStrictEqual([await filesOf(gpu1), await filesOf(gpu2)], before);
 }
 

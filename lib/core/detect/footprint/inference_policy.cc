@@ -153,6 +153,8 @@ bool InferencePolicy::may_prove(const std::string& name, bool is_missing, bool o
   follow_users(node);
   if (node.hints.paused || node.hints.in_doubt || node.hints.has_work || node.changes_model)
     return false;
+  // Each gateway's host makes its own proof of a new version, which would then look slower.
+  if (node.users.activity.is_compared) return false;
   if (slow_needs_quiet_ || node.now < first_canaries_until_ || (one_slot && node.users.running > 0))
     return false;
   return is_missing || !model(name).evicts || is_idle(node.now);

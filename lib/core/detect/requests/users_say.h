@@ -38,9 +38,10 @@ struct UserActivity {
   Duration stands_for{0};     // the node has shown no work, beyond the time of its prompts
   /// A hash of the model that a recent request waits for, unless the node served that one last.
   std::optional<std::uint64_t> next_model;
-  bool waits = false;      // a request waits for the node, and not for its client
-  ModelTrouble trouble{};  // any that a canary can check
-  ModelTrouble unlike{};   // responses looked unlike the earlier ones
+  bool waits = false;        // a request waits for the node, and not for its client
+  bool is_compared = false;  // a rollout measures how fast the node serves them
+  ModelTrouble trouble{};    // any that a canary can check
+  ModelTrouble unlike{};     // responses looked unlike the earlier ones
 };
 
 /// How a node serves its users, by their requests: as the result of a probe.

@@ -171,6 +171,12 @@ TEST_F(Footprint, OnlyAMissingProofRunsBetweenUsersRequests) {
   EXPECT_FALSE(policy.may_prove("model", true, true, node));
 }
 
+TEST_F(Footprint, TheProofPausesWhileARolloutMeasuresTheNode) {
+  EXPECT_TRUE(policy.may_prove("model", true, false, node));
+  node.users.activity.is_compared = true;
+  EXPECT_FALSE(policy.may_prove("model", true, false, node));
+}
+
 TEST_F(Footprint, AllYieldToAChangeOfModel) {
   node.changes_model = true;
   policy.call();
