@@ -102,8 +102,13 @@ std::string where_to_connect(const char* scheme, core::Address at, const char* p
 std::string address_for_clients(const Settings& settings, const Server& first) {
   const bool tls =
       !settings.has_gateway && std::ranges::any_of(settings.urls, &spec::ServerUrl::https);
-  return where_to_connect(tls ? "https://" : "http://", settings.listen,
-                          first.identity.has_own_api ? "/" : "/v1");
+  const char* path = first.identity.has_own_api ? "/" : "/v1";
+  if (settings.container && spec::is_wildcard(settings.listen.host)) {
+    const core::Address service{settings.container->service, settings.listen.port};
+    return "http://" + to_string(service) + path +
+           " in Compose's network, or to its published port";
+  }
+  return where_to_connect(tls ? "https://" : "http://", settings.listen, path);
 }
 
 }  // namespace

@@ -51,7 +51,12 @@ void add_views(CLI::App& app, Chosen& chosen) {
   status->callback([&] {
     chosen.act = [&] {
       if (chosen.check) return cli::check_status(chosen.common);
-      return cli::show(chosen.common, "/v1/status", cli::print_status);
+      const int code = cli::show(chosen.common, "/v1/status", cli::print_status);
+      std::fflush(stdout);
+      for (const std::string& change :
+           chosen.common.server.empty() ? setup::changes_of_moved_units() : setup::Words{})
+        std::fprintf(stderr, "WARNING: %s\n", printable(change).c_str());
+      return code;
     };
   });
   app.add_subcommand("members", "list the cluster's members")->callback([&] {

@@ -113,6 +113,8 @@ TEST(UnitMove, ALaterEditIsReported) {
   EXPECT_TRUE(changes("ExecStart=/opt/run.sh").contains("cannot be moved"));
   EXPECT_TRUE(changes("ExecStart=/bin/vllm serve --host 127.0.0.1 --port 81").contains(":81, but"));
   EXPECT_TRUE(plan_for(found).obstacle.contains("--replace"));
+  EXPECT_TRUE(
+      changes(std::string(kVllm) + "IPAddressDeny=any").contains("still serves every client"));
 }
 
 TEST(UnitMove, AUnitThatCannotBeMovedIsAnObstacleThatNamesTheCause) {

@@ -64,6 +64,16 @@ Signs signs_of(const std::string& recording) {
   return signs;
 }
 
+TEST(StopSigns, ARestartThatShowsNoStopStillChangesTheSign) {
+  const core::Time now = core::Time{} + minutes(1);
+  core::StopJudge judge(now, kStartPeriod);
+  judge.heard(now, {.is = core::RunFacts::Is::Running, .name = "unit", .start = "1"});
+  EXPECT_EQ(judge.sign(now), Starting);
+  judge.heard(now + seconds(16), {.is = core::RunFacts::Is::Running, .name = "unit", .start = "2"});
+  EXPECT_EQ(judge.sign(now + seconds(16)), Awaited);
+  EXPECT_EQ(judge.sign(now + seconds(20)), Starting);
+}
+
 TEST(StopSigns, AnOperatorsCommandsAtDockerAreNoCrash) {
   for (const char* command : {"stop", "kill", "remove", "down", "dockerd"}) {
     EXPECT_EQ(signs_of(command), (Signs{None, Stopped})) << command;

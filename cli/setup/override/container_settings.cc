@@ -6,7 +6,8 @@ namespace fettle::cli::setup {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ContainerSettings, project, service, name,
                                                 entrypoint, command, receiver, receiver_kind, host,
-                                                cli, restarts, grace_ms, programs, written)
+                                                cli, restarts, grace_ms, programs, written,
+                                                is_optional)
 
 Words ContainerSettings::command_for(const Words& arguments) const {
   const Words& rest = arguments.empty() ? command : arguments;

@@ -22,6 +22,7 @@ struct ContainerSettings {
   std::string name;              // for `fettle up --name`
   Words entrypoint;              // that the override hides: the service's own, or its image's
   Words command;                 // the image's, which Docker drops with that entrypoint
+  bool is_optional = false;      // it runs only with one of its `profiles`
   std::string receiver;
   std::string receiver_kind;
   std::string host;                         // the name of the container's host

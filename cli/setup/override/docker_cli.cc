@@ -154,8 +154,12 @@ Result<std::optional<ComposeCall>> find_compose_call(const Words& named_files) {
 Result<ComposeProject> resolve_project(const ComposeCall& call) {
   Words arguments = call.arguments();
   arguments.insert(arguments.end(), {"--profile", "*", "config", "--format", "json"});
-  FETTLE_TRY(const std::string output, docker_cli::docker(arguments));
-  return compose_project_in(output);
+  const auto checked = docker_cli::docker(arguments);
+  if (checked) return compose_project_in(*checked);
+  // Profiles may exclude each other, such as two that share a `container_name`.
+  arguments.emplace_back("--no-consistency");
+  const auto unchecked = docker_cli::docker(arguments);
+  return unchecked ? compose_project_in(*unchecked) : std::unexpected(checked.error());
 }
 
 Result<ComposeProject> inspect_project(ComposeCall& call) {

@@ -51,6 +51,7 @@ ContainerSettings with_copies_of(const ComposeService& service, ContainerSetting
   settings.entrypoint = service.entrypoint.value_or(image.entrypoint);
   settings.command = service.entrypoint.value_or(Words{}).empty() ? image.command : Words{};
   if (settings.entrypoint == Words{""}) settings.entrypoint.clear();
+  settings.is_optional = !service.profiles.empty();
   settings.restarts = service.restarts;
   settings.grace_ms = service.grace_ms;
   return settings;

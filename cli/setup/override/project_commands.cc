@@ -34,6 +34,15 @@ void tell_changes(const ComposeCall& call, const ProjectEngines& engines) {
   }
 }
 
+/// An engine of a profile that has no container is not missing, unless no other is left.
+void drop_unused_profiles(ProjectEngines& engines) {
+  ProjectEngines used = engines;
+  std::erase_if(used, [](const ContainerSettings& one) {
+    return one.is_optional && containers_of(one, true) == Words{};
+  });
+  if (!used.empty()) engines = std::move(used);
+}
+
 /// With this process's input and output. `is_only`: Docker takes its place, and so gets its
 /// signals.
 int run_in_container(const std::string& container, const Words& arguments, bool is_only) {
@@ -91,15 +100,17 @@ std::function<int()> act_in_project(const ProjectCommand& command) {
   const auto call = own ? own->call() : std::nullopt;
   if (!call) {
     return [] {
-      return say({Code::Invalid,
-                  "This Compose project has Fettle's override, but was copied or moved. Run: "
-                  "fettle setup --in-place"});
+      return say(
+          {Code::Invalid,
+           "This Compose project has Fettle's override, but has lost its folder .fettle, or was "
+           "moved. Run: fettle setup --in-place --receiver URL"});
     };
   }
   ProjectEngines all;
   for (const auto& [file, one] : own->settings()) {
     if (is_in_override(one, overrides.begin()->second)) all.push_back(one);
   }
+  if (command.name.empty()) drop_unused_profiles(all);
   const auto engines = engines_meant(all, command.name, command.reports);
   if (engines && engines->empty()) return nullptr;
   return [call = *call, engines, command] {

@@ -4,6 +4,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <filesystem>
+
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cli/setup/override/override_plan.h"
@@ -15,24 +17,40 @@ namespace {
 constexpr std::size_t kProjectFileBytesMax = std::size_t{1} << 20U;
 constexpr const char* kStoredCall = "project.json";
 
+/// Docker makes the source of a missing mount as root, with nothing in it.
+bool is_made_by_docker(const std::string& project) {
+  const std::string folder = project + "/" + kProjectFolder, copy = project + "/" + kCopyInProject;
+  struct stat entry{};
+  std::error_code ignored;
+  return lstat(folder.c_str(), &entry) == 0 && S_ISDIR(entry.st_mode) && entry.st_uid == 0 &&
+         (entry.st_mode & S_IRWXO) != 0 && std::filesystem::is_empty(copy, ignored) &&
+         std::ranges::distance(std::filesystem::directory_iterator(folder, ignored)) == 1;
+}
+
 }  // namespace
 
 Result<ProjectFolder> ProjectFolder::open(const std::string& project) {
   const std::string path = project + "/" + kProjectFolder;
   io::Descriptor held(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-  if (held.get() < 0 && errno == ENOENT) return fail(Code::NotFound, printable(path));
+  if ((held.get() < 0 && errno == ENOENT) || is_made_by_docker(project))
+    return fail(Code::NotFound, printable(path));
   struct stat entry{};
   if (fstat(held.get(), &entry) != 0 || entry.st_uid != geteuid() ||
       (entry.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
     return fail(Code::Invalid, printable(path) +
                                    " must be a folder of yours with mode 700, and no link. Run "
-                                   "this command as its owner, or remove the folder.");
+                                   "this command as the user who ran setup.");
   }
   return ProjectFolder(project, std::move(held));
 }
 
 Result<ProjectFolder> ProjectFolder::create(const std::string& project) {
   const std::string path = project + "/" + kProjectFolder;
+  if (is_made_by_docker(project)) {  // its owner cannot empty it, but can rename it
+    const std::string aside = path + "-empty-" + std::to_string(getpid());
+    if (rename(path.c_str(), aside.c_str()) != 0)
+      return io::system_error("rename " + printable(path));
+  }
   if (mkdir(path.c_str(), S_IRWXU) != 0 && errno != EEXIST)
     return io::system_error("create " + printable(path));
   FETTLE_TRY(ProjectFolder folder, open(project));

@@ -8,29 +8,38 @@
 namespace fettle::cli::setup {
 namespace {
 
-/// Invalid, as a clause: the unit has a setting with which the gateway cannot stand in for it.
-Status check_settings(const EngineUnit& unit) {
-  const auto property = [&](const char* name) {
-    return unit.properties.contains(name) ? unit.properties.at(name) : "";
-  };
-  const auto is_set = [&](const char* key) {
-    const std::string value = lower_case(setting_of(unit.files, key));
-    return !has({"", "no", "false", "off", "0"}, value) || !property(key).empty();
-  };
-  const auto refuse = [](const std::string& why) { return fail(Code::Invalid, why); };
-  if (property("Transient") == "yes" || !property("SourcePath").empty())
-    return refuse("it is transient or generated. Write it as a file in /etc/systemd/system");
-  if (!unit.problem.empty()) return refuse(unit.problem);
-  if (property("TriggeredBy").contains(".socket") || is_set("Sockets"))
-    return refuse("it has socket activation, so systemd holds its address. Use --gateway");
+std::string property_of(const EngineUnit& unit, const char* name) {
+  return unit.properties.contains(name) ? unit.properties.at(name) : "";
+}
+
+bool has_setting(const EngineUnit& unit, const char* key) {
+  const std::string value = lower_case(setting_of(unit.files, key));
+  return !has({"", "no", "false", "off", "0"}, value) || !property_of(unit, key).empty();
+}
+
+/// The first key that keeps some clients from the unit, but not from the gateway. Empty: none.
+std::string bypassed_protection(const EngineUnit& unit) {
   for (const char* key : {"IPAddressAllow", "IPAddressDeny", "IPIngressFilterPath", "NFTSet",
                           "RestrictNetworkInterfaces", "PrivateNetwork", "NetworkNamespacePath"}) {
-    if (!is_set(key)) continue;
-    return refuse(std::string("the gateway would bypass its `") + key +
-                  "=`. Move that protection to a firewall, or use --gateway");
+    if (has_setting(unit, key)) return std::string("`") + key + "=`";
+  }
+  return "";
+}
+
+/// Invalid, as a clause: the unit has a setting with which the gateway cannot stand in for it.
+Status check_settings(const EngineUnit& unit) {
+  const auto refuse = [](const std::string& why) { return fail(Code::Invalid, why); };
+  if (property_of(unit, "Transient") == "yes" || !property_of(unit, "SourcePath").empty())
+    return refuse("it is transient or generated. Write it as a file in /etc/systemd/system");
+  if (!unit.problem.empty()) return refuse(unit.problem);
+  if (property_of(unit, "TriggeredBy").contains(".socket") || has_setting(unit, "Sockets"))
+    return refuse("it has socket activation, so systemd holds its address. Use --gateway");
+  if (const std::string key = bypassed_protection(unit); !key.empty()) {
+    return refuse("the gateway would bypass its " + key +
+                  ". Move that protection to a firewall, or use --gateway");
   }
   for (const char* key : {"SocketBindDeny", "RootDirectory", "RootImage"}) {
-    if (is_set(key))
+    if (has_setting(unit, key))
       return refuse(std::string("its `") + key + "=` would prevent the move. Use --gateway");
   }
   const auto lines = settings_of(unit.files, "ExecStart");
@@ -203,6 +212,10 @@ Words changes_since_move(const EngineUnit& unit, const EngineUnits& all) {
   const std::string& name = unit.files.name;
   const auto before = move_of(unit.files);
   if (!before) return {drop_in_path_of(name) + " is damaged. Run: sudo fettle uninstall"};
+  if (const std::string key = bypassed_protection(unit); !key.empty()) {
+    return {name + " now has " + key + ", but the gateway at " + addresses_text(before->listen) +
+            " still serves every client. Use a firewall, or run: sudo fettle uninstall"};
+  }
   EngineUnit moved = unit;
   moved.listening = before->listen;
   moved.is_moved = true;

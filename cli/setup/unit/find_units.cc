@@ -223,17 +223,23 @@ void add_engine_units(Found& found) {
   }
 }
 
-void add_unit_checks(ordered_json& doctor) {
+Words changes_of_moved_units() {
   const EngineUnits units = read_moved_units();
+  Words changes;
   for (const auto& [name, unit] : units.by_name) {
     if (geteuid() != 0 && !unit.problem.empty()) continue;  // only root reads all of its files
-    for (const std::string& text : changes_since_move(unit, units)) {
-      doctor["checks"].push_back({{"about", "fettle"},
-                                  {"well", nullptr},
-                                  {"text", text},
-                                  {"warning", true},
-                                  {"pending", false}});
-    }
+    std::ranges::copy(changes_since_move(unit, units), std::back_inserter(changes));
+  }
+  return changes;
+}
+
+void add_unit_checks(ordered_json& doctor) {
+  for (const std::string& text : changes_of_moved_units()) {
+    doctor["checks"].push_back({{"about", "fettle"},
+                                {"well", nullptr},
+                                {"text", text},
+                                {"warning", true},
+                                {"pending", false}});
   }
 }
 

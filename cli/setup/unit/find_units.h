@@ -26,7 +26,10 @@ void add_engine_units(Found& found);
 /// engines, which may listen at ports that setup would not query.
 Options with_moved_engines(const Found& found, Options options);
 
-/// Adds a warning to the response of /v1/doctor for each unit that has changed since its move.
+/// How the units have changed since their move, in sentences.
+Words changes_of_moved_units();
+
+/// Adds each of those as a warning to the response of /v1/doctor.
 void add_unit_checks(ordered_json& doctor);
 
 }  // namespace fettle::cli::setup

@@ -61,6 +61,9 @@ void StopJudge::runs(Time now, const RunFacts& facts) {
   // Something outside the runtime may start it too, such as a unit that runs `docker start`.
   const bool after_crash = same_name && sign_ == StopSign::Pending && !facts.after_order;
   if (by_policy || after_crash) return set(StopSign::ByItself, now - facts.age + kPlannedGrace);
+  // A quick restart may show no stop. The sign must change, or it would explain nothing new.
+  constexpr Duration kChangeShowsFor = std::chrono::seconds(2);
+  if (sign(now) == StopSign::Starting) renewed_until_ = now + kChangeShowsFor;
   set(StopSign::Starting, now - facts.age + starts_within_);
 }
 
@@ -69,7 +72,8 @@ void StopJudge::lost_runtime(Time now) {
 }
 
 StopSign StopJudge::sign(Time now) const {
-  const StopSign known = now < until_ ? sign_ : StopSign::None;
+  StopSign known = now < until_ ? sign_ : StopSign::None;
+  if (known == StopSign::Starting && now < renewed_until_) known = StopSign::Awaited;
   const bool away = away_since_ != kNever && now < away_since_ + kPlannedGrace;
   const bool has_ended = until_ == kNever && known != StopSign::None;
   return away && !has_ended ? StopSign::RuntimeAway : known;

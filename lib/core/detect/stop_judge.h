@@ -52,6 +52,7 @@ class StopJudge {
   StopSign sign_ = StopSign::Awaited;
   Time until_;
   Time away_since_ = kNever;
+  Time renewed_until_;
   bool heard_ = false;
   // Of the newest start that was seen.
   std::string name_;

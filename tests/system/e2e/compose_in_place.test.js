@@ -50,12 +50,19 @@ services:
     <<: *engine
     image: llama.cpp:server
     profiles: [big]
+    container_name: ${LLAMA}
     read_only: true
     cap_drop: [ALL]
     command: -m /models/tiny.gguf -t 1 -c \${CONTEXT} --alias 'first$$name'
     ports: ["127.0.0.1:8081:8080"]
     volumes: ["${folderOf('llamacpp')}:${folderOf('llamacpp')}:ro", "/srv/models:/models:ro",
       "/srv/gpu:/dev/nvidia0", "/srv/gpu:/dev/nvidiactl"]
+  llama-rocm:
+    <<: *engine
+    image: llama.cpp:server
+    profiles: [rocm]
+    container_name: ${LLAMA}
+    command: -m /models/tiny.gguf
   webui:
     image: ${IMAGE}
     entrypoint: [sleep, infinity]
@@ -226,6 +233,14 @@ async function refreshesCopy(project) {
   assert.match(await project.sh('docker run --rm -v "$PWD/.fettle/copy:/.fettle:ro" empty /.fettle/bin/fettled --version'), /^fettled /);
 }
 
+async function replacesLostFolder(project) {
+  await project.sh('rm -r .fettle; docker compose restart ollama || test -d .fettle/copy');
+  await project.shows('fettle status', /has lost its folder .fettle/);
+  await project.sh(`fettle setup --in-place --receiver ${RECEIVER} --yes`);
+  await project.up();
+  await project.shows('fettle status', /Send requests to http:\/\/ollama:11434\/v1/);
+}
+
 async function outlastsPackage(project) {
   assert.match(await project.root('dpkg --remove fettle'), /Compose projects go on with their own copy/);
   await project.sh('docker compose restart ollama');
@@ -259,6 +274,7 @@ const STEPS = {
   'an engine that cannot be moved any more serves without Fettle, and that is alerted': givesWay,
   'a lost GPU causes an alert and one exit': exitsOnceForGpu,
   'setup refreshes the copy, which needs nothing of the image': refreshesCopy,
+  'setup replaces a folder that was lost': replacesLostFolder,
   'the project outlasts the package': outlastsPackage,
   'uninstall gives the engines back': uninstalls,
   'with -f the override has a name of its own, and the history was kept': namesItsFile,
