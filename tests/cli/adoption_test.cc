@@ -33,7 +33,7 @@ class Adopting : public testing::Test {
     return made ? made->obstacle : made.error().what;
   }
   void use_file(const std::string& text) {
-    candidate.description.file = {"/home/anna/own.yaml", "version: 2\n" + text};
+    candidate.description.file = {"/srv/anna/own.yaml", "version: 2\n" + text};
   }
   void use_step(const std::string& step) {
     use_file("playbooks: [{name: p, trigger: {verdict: down}, steps: [{id: s, " + step + "}]}]\n");
@@ -48,7 +48,7 @@ class Adopting : public testing::Test {
                       "anna",
                       kUpUnit,
                       {.command = {"llama-server", "-m", "m.gguf", "--port", "8000"},
-                       .folder = "/home/anna",
+                       .folder = "/srv/anna",
                        .in_place = true,
                        .listen_port = 8000,
                        .node = "chat-gpu1",
@@ -84,7 +84,7 @@ TEST_F(Adopting, TakesNoAddressThatTheUserDoesNotHold) {
 }
 
 TEST_F(Adopting, RefusesALineBreakThatWouldAddASettingToTheUnit) {
-  candidate.description.folder = "/home/anna\nUser=root";
+  candidate.description.folder = "/srv/anna\nUser=root";
   EXPECT_PRED_FORMAT2(IsSubstring, "control character", refusal());
 }
 
@@ -103,10 +103,10 @@ TEST_F(Adopting, MergesTheFilesServiceAndKeepsItsRoute) {
 TEST_F(Adopting, AllowsAProgramOnlyAsItsUser) {
   use_step("action: exec.run, input: {command: ['/usr/bin/*']}");
   EXPECT_PRED_FORMAT2(IsSubstring, "a pattern in `allow.exec`", refusal());
-  use_step("action: exec.run, input: {command: [/home/anna/fix], user: root}");
+  use_step("action: exec.run, input: {command: [/srv/anna/fix], user: root}");
   EXPECT_PRED_FORMAT2(IsSubstring, "Write `user: anna`", refusal());
   use_file(R"(probes:
-  - {name: own, kind: exec, command: [/home/anna/fix]}
+  - {name: own, kind: exec, command: [/srv/anna/fix]}
 playbooks:
   - name: p
     trigger: {verdict: down}
@@ -115,8 +115,8 @@ playbooks:
       - id: s
         action: exec.run
         input:
-          command: [/home/anna/fix]  # a comment
-        compensate: {action: exec.run, input: {command: [/home/anna/fix, undo]}}
+          command: [/srv/anna/fix]  # a comment
+        compensate: {action: exec.run, input: {command: [/srv/anna/fix, undo]}}
       - {id: t, action: wait.healthy}
 )");
   const auto made = plan();
@@ -127,7 +127,7 @@ playbooks:
   EXPECT_EQ(core::text_option(step.input, "user"), "anna");
   EXPECT_EQ(core::text_option(step.compensate.input, "user"), "anna");
   EXPECT_EQ(made->member.allow.at("users"), Words{"anna"});
-  EXPECT_EQ(made->member.allow.at("exec"), Words{"/home/anna/fix"});
+  EXPECT_EQ(made->member.allow.at("exec"), Words{"/srv/anna/fix"});
 }
 
 TEST_F(Adopting, RefusesOtherUsesOfRootsRights) {

@@ -165,8 +165,9 @@ TEST(ComposeOverride, TheOverrideTakesOnlyAFreePlace) {
 
 TEST(ComposeOverride, ComposesOutputIsRead) {
   const auto project = compose_project_in(R"(WARN a variable is not set
-{"name": "ai", "services": {"llm": {"build": {"context": "/ai"}, "command": ["a$$b"], "entrypoint": null,
- "environment": {"UNSET": null}, "stop_grace_period": "1m30.5s", "deploy": {"restart_policy": {"condition": "any"}}}}})");
+{"name": "ai", "services": {"llm": {"build": {"context": "/ai"}, "command": ["a$$b"],
+ "entrypoint": null, "environment": {"UNSET": null}, "stop_grace_period": "1m30.5s",
+ "deploy": {"restart_policy": {"condition": "any"}}}}})");
   ASSERT_TRUE(project);
   const ComposeService& service = project->services.at(0);
   EXPECT_EQ(service.image, "ai-llm");

@@ -18,7 +18,7 @@ using Is = Judgement::Is;
 using Phase = SharedTrial::Phase;
 
 Installation bare(const std::string& command = "llama-server -m a.gguf -np 1") {
-  return {{.after_dashes = setup::split(command, " "), .folder = "/home/sam"}, {{"PATH", "/bin"}}};
+  return {{.after_dashes = setup::split(command, " "), .folder = "/srv/sam"}, {{"PATH", "/bin"}}};
 }
 
 Installation installed() {

@@ -12,7 +12,7 @@ const { addFiles, skipWithoutRoot, userManagerFiles } = require('../../support/j
 const RECEIVER = '--receiver http://127.0.0.1:9099/hook';
 const SPEC = '/etc/fettle/conf.d/services.yaml';
 const WAIT_MS = 120000;
-const ANNA = 'cd /home/anna && runuser -u anna -- env HOME=/home/anna XDG_RUNTIME_DIR=/run/user/$(id -u anna)';
+const ANNA = 'cd /srv/anna && runuser -u anna -- env HOME=/srv/anna XDG_RUNTIME_DIR=/run/user/$(id -u anna)';
 const INVITE = 'fettle setup --yes --invite gpu2';
 const ENGINE = `shift; exec ${process.execPath} --require /opt/cheap_model.js /engine/model_server.js --name vllm "$@"\n`;
 const SCRIPT = `#!/bin/sh
@@ -20,7 +20,7 @@ const SCRIPT = `#!/bin/sh
 ${ENGINE}`;
 const fileWith = (user) => `version: 2
 playbooks:
-  - {name: note, mode: enforce, trigger: {verdict: manual}, steps: [{id: check, action: exec.run, input: {command: [/home/anna/note]${user}}}]}
+  - {name: note, mode: enforce, trigger: {verdict: manual}, steps: [{id: check, action: exec.run, input: {command: [/srv/anna/note]${user}}}]}
 `;
 
 const untilHealthy = (host, nodes, fettle = 'fettle') => eventually(async () => assert.deepStrictEqual(
@@ -33,11 +33,11 @@ const chat = (host, address) => host.run('curl', '-sf', '--noproxy', '*', '--max
 
 async function refuses({ gpu1 }) {
   addFiles(`/proc/${gpu1.pid}/root`, { ...userManagerFiles, 'var/lib/systemd/linger/anna': '' });
-  await gpu1.sh('useradd -m anna && systemctl daemon-reload && systemctl start user@$(id -u anna)');
-  await gpu1.put('/home/anna/vllm', SCRIPT);
-  await gpu1.put('/home/anna/own.yaml', fileWith(', user: root'));
-  await gpu1.put('/home/anna/note', '#!/bin/sh\ntest $(id -un) = anna\n');
-  await gpu1.sh(`chmod 755 /home/anna/vllm /home/anna/note && chown anna /home/anna/* && ${ANNA} GREETING='a "b" $c' fettle up --name chat --in-place --install --file own.yaml ${RECEIVER} \
+  await gpu1.sh('useradd -m -d /srv/anna anna && systemctl daemon-reload && systemctl start user@$(id -u anna)');
+  await gpu1.put('/srv/anna/vllm', SCRIPT);
+  await gpu1.put('/srv/anna/own.yaml', fileWith(', user: root'));
+  await gpu1.put('/srv/anna/note', '#!/bin/sh\ntest $(id -un) = anna\n');
+  await gpu1.sh(`chmod 755 /srv/anna/vllm /srv/anna/note && chown anna /srv/anna/* && ${ANNA} GREETING='a "b" $c' fettle up --name chat --in-place --install --file own.yaml ${RECEIVER} \
     -- ./vllm serve --host 127.0.0.1 --port 8101`);
   await untilUpServes(gpu1);
   await assert.rejects(gpu1.sh(`${ANNA} fettle member invite gpu2 --role agent`), /sudo fettle setup --invite gpu2 --listen 0.0.0.0:8101/);
@@ -46,16 +46,16 @@ async function refuses({ gpu1 }) {
   await assert.rejects(gpu1.sh(INVITE), /exit 4.*add: --listen 0.0.0.0:8101/s);
   await assert.rejects(gpu1.sh(`${INVITE} --listen 0.0.0.0:8101`), /exit 4.*Write `user: anna`/s);
   await gpu1.sh('test ! -e /etc/fettle/fettled.yaml');
-  await gpu1.put('/home/anna/own.yaml', fileWith(''));
+  await gpu1.put('/srv/anna/own.yaml', fileWith(''));
   await eventually(() => gpu1.sh(`${INVITE} --listen 0.0.0.0:8101 --dry-run`), WAIT_MS);
 }
 
 async function takesBack({ gpu1 }) {
-  await gpu1.sh('touch /home/anna/only-up');
+  await gpu1.sh('touch /srv/anna/only-up');
   await assert.rejects(gpu1.sh(`${INVITE} --listen 0.0.0.0:8101`), /chat-engine.service does not serve.*has undone/s);
   await untilUpServes(gpu1);
   await untilServing(gpu1, 8101);
-  await gpu1.sh('test ! -e /etc/systemd/system/chat-engine.service && test ! -e /etc/fettle/fettled.yaml && rm /home/anna/only-up');
+  await gpu1.sh('test ! -e /etc/systemd/system/chat-engine.service && test ! -e /etc/fettle/fettled.yaml && rm /srv/anna/only-up');
 }
 
 async function adopts({ gpu1, gpu2 }) {
@@ -88,7 +88,7 @@ async function healsAfterReboot({ gpu1 }) {
     await eventually(async () => assert.ok(![pid, '0\n'].includes(await gpu1.sh('systemctl show -p MainPID --value chat-engine'))), WAIT_MS);
     await untilServing(gpu1, 28101);
   }
-  await gpu1.sh('test ! -e /home/anna/.config/systemd/user/fettle-up-chat.service');
+  await gpu1.sh('test ! -e /srv/anna/.config/systemd/user/fettle-up-chat.service');
 }
 
 async function givesBack({ gpu1 }) {

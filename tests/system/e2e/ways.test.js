@@ -23,7 +23,7 @@ const { SystemdHost, addFiles, packQuickly, skipWithoutRoot, userManagerFiles } 
 
 const WITHIN_MS = 240000;
 const [USER, UID] = ['alice', 4242];
-const AS_USER = `setpriv --reuid ${USER} --regid ${USER} --init-groups env -C ${PROJECT} HOME=/home/${USER} XDG_RUNTIME_DIR=/run/user/${UID}`;
+const AS_USER = `setpriv --reuid ${USER} --regid ${USER} --init-groups env -C ${PROJECT} HOME=/srv/${USER} XDG_RUNTIME_DIR=/run/user/${UID}`;
 const [INSTALLED, UPGRADE] = ['9.0.0', '9.0.1'];
 const CLIENT_LOG = '/srv/client/log';
 const ALERTS = '/srv/alerts';
@@ -93,7 +93,7 @@ class Box {
     const { inCompose } = this.owner;
     this.host = await SystemdHost.boot(scene, (tree) => this.#furnish(tree), path.join(scene.folder, 'shared'));
     if (inCompose) await Docker.start(this.host);
-    await this.asRoot(`rm -rf /etc/haproxy; useradd -m -u ${UID} ${inCompose ? '-G docker' : ''} ${USER}
+    await this.asRoot(`rm -rf /etc/haproxy; useradd -m -d /srv/${USER} -u ${UID} ${inCompose ? '-G docker' : ''} ${USER}
       mkdir -p ${PROJECT}; chown -R ${USER}: ${PROJECT} ${ENGINE_HOME}
       for folder in $(namei -l ${engineProgram(this.engine)} | awk '/^d/ { print at = at "/" $NF }'); do chmod o+x $folder; done
       systemctl unmask systemd-logind; systemctl start systemd-logind
