@@ -233,8 +233,8 @@ bool needs_start(const Present& present) { return present.is_down && !present.is
 std::string why_restart(const Changes& changes, const Present& present) {
   if (!changes.fixed_options.empty())
     return "it reads " + joined(changes.fixed_options) + " only at its start";
-  const bool must_start = changes.of_engine || needs_start(present);
-  if (!must_start) return present.is_other_program ? "another version of it still runs" : "";
+  if (!changes.of_engine && present.is_other_program) return "another version of it still runs";
+  if (!changes.of_engine && !needs_start(present)) return "";
   if (!present.takes_commands) {
     return present.is_other_program ? "the version that runs cannot take a new command"
                                     : "it cannot restart this engine alone";

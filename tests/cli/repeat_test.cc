@@ -139,6 +139,8 @@ TEST(Procedure, AfterAnUpgradeOnlyANewCommandKeepsThePortOpen) {
   present.is_other_program = true;
   EXPECT_EQ(choose_procedure(kSame, present).kind, Kind::Restart);
   EXPECT_EQ(choose_procedure(kCommand, present).kind, Kind::HandOver);
+  present.is_down = true;
+  EXPECT_EQ(choose_procedure(kSame, present).kind, Kind::Restart);
   present.takes_commands = false;
   EXPECT_EQ(choose_procedure(kCommand, present).kind, Kind::RestartOnTrial);
   EXPECT_TRUE(choose_procedure(kCommand, present).why.contains("cannot take a new command"));
