@@ -1,7 +1,7 @@
 # Completion for bash. Made by: fettle completion bash
 _fettle() {
   local -A next=(
-    ['fettle']='accept ack alert apply approve audit cancel cert check-reload completion diff doctor drain drill events freeze incidents init isolate join kv logs maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec start status stop takeover test token unfreeze uninstall up validate why'
+    ['fettle']='accept ack alert apply approve audit cancel cert check-reload completion diff doctor drain drill events freeze incidents init isolate join kv logs maintain maintenance member members nodes release requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec start status stop switch takeover test token unfreeze uninstall up validate why'
     ['fettle accept']='@none'
     ['fettle ack']='@none'
     ['fettle alert']='test'
@@ -81,6 +81,7 @@ _fettle() {
     ['fettle start']='@none'
     ['fettle status']='@none'
     ['fettle stop']='@none'
+    ['fettle switch']='@nodes'
     ['fettle takeover']='@none'
     ['fettle test']='@files'
     ['fettle token']='create list revoke'
@@ -144,6 +145,7 @@ _fettle() {
     ['fettle start']='--reason --no-wait'
     ['fettle status']='--check'
     ['fettle stop']='--reason --no-wait --for --force --cut-requests'
+    ['fettle switch']='--reason --no-wait'
     ['fettle takeover']='--address -y --yes --dry-run --config --no-start'
     ['fettle test']='--timeline'
     ['fettle token create']='--role --for'
@@ -267,6 +269,7 @@ _fettle() {
     ['fettle start --reason']='@none'
     ['fettle stop --reason']='@none'
     ['fettle stop --for']='@none'
+    ['fettle switch --reason']='@none'
     ['fettle takeover --address']='@none'
     ['fettle takeover --config']='@files'
     ['fettle token create --role']='viewer operator admin'

@@ -293,6 +293,10 @@ int drain(const Common& common, const NodeOptions& options) {
   return 0;
 }
 
+int switch_to_standby(const Common& common, const NodeOptions& options) {
+  return act_on_node(common, options, "switch");
+}
+
 int restore(const Common& common, const NodeOptions& options) {
   if (!options.host.empty()) return restore_host(common, options);
   return act_on_node(common, options, "restore");

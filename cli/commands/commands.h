@@ -169,6 +169,7 @@ int rollback(const Common& common, const SpecOptions& options);
 int isolate(const Common& common, const NodeOptions& options);
 int drain(const Common& common, const NodeOptions& options);
 int restore(const Common& common, const NodeOptions& options);
+int switch_to_standby(const Common& common, const NodeOptions& options);
 /// Planned work: comes back once the node's last answer has ended.
 int maintain(const Common& common, const NodeOptions& options);
 /// Returns once the host is drained.

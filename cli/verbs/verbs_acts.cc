@@ -27,6 +27,8 @@ void add_acts(CLI::App& app, Chosen& chosen) {
   drain->add_flag("--force", chosen.node.force, "ignore the service's limits");
   drain->add_option("--timeout", chosen.node.patience, "the longest wait; default 5m")
       ->type_name("DURATION");
+  on_node("switch", "move a node's traffic to a warm standby, until `fettle restore`",
+          cli::switch_to_standby);
   const auto add_host = [&](CLI::App* command, const char* help) {
     // An empty name, as from an unset variable, must not stand for the only node.
     const auto has_name = [](const std::string& name) { return name.empty() ? "it is empty" : ""; };

@@ -11,7 +11,7 @@ namespace {
 constexpr std::pair<const char*, const char*> kHelpSections[] = {
     {"Get started", "up setup join status doctor"},
     {"See what happens", "nodes why logs requests incidents events slo"},
-    {"Work on nodes", "restart stop start maintain drain isolate restore accept"},
+    {"Work on nodes", "restart stop start maintain drain isolate switch restore accept"},
     {"Handle alerts", "ack resolve silence maintenance alert"},
     {"Change the spec", "validate diff apply spec rollback schema"},
     {"Control repairs", "runs run approve cancel retry resume freeze unfreeze test"},

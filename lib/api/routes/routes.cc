@@ -27,6 +27,7 @@
 #include "api/routes/trends.h"
 #include "api/views/views.h"
 #include "core/repair/restarts.h"
+#include "core/repair/standby.h"
 
 namespace fettle::api {
 
@@ -67,6 +68,12 @@ Result<core::Command> node_command(const Request& request, const std::string& no
     FETTLE_TRY(const core::Duration length, length_in(body));
     return core::command::Maintain{node, length, request.visitor.name, std::move(reason),
                                    until_restored};
+  }
+  if (verb == "switch") {
+    FETTLE_TRY(const json body, body_of(request, {"reason"}));
+    FETTLE_TRY(std::string reason, text_in(body, "reason"));
+    return core::command::RunPlaybook{core::kOperatorSwitch, node, request.visitor.name,
+                                      std::move(reason)};
   }
   if (verb == "restore") {
     FETTLE_TRY(const json body, body_of(request, {"reason", "force"}));

@@ -8,6 +8,7 @@
 #include "core/model/unit_name.h"
 #include "core/repair/parts.h"
 #include "core/repair/run_steps.h"
+#include "core/repair/standby.h"
 
 namespace fettle::core {
 namespace {
@@ -201,6 +202,9 @@ Status check_command_level(const State& state, const Command& command) {
                            std::holds_alternative<command::RestoreHost>(command);
   if (state.level < kGateHostMaintenance && is_for_host)
     return needs_level(state, "`--host`", kGateHostMaintenance);
+  const auto* run = std::get_if<command::RunPlaybook>(&command);
+  if (state.level < kGateSwitch && run != nullptr && run->playbook == kOperatorSwitch)
+    return needs_level(state, "`switch`", kGateSwitch);
   return {};
 }
 

@@ -25,6 +25,12 @@ bool hangs_for_good(const State& state, const std::string& name) {
          why_no_restart(state, name) && next_act(state, name).what == NextAct::What::Operator;
 }
 
+bool awaits_approval(const State& state, const Incident& incident) {
+  return std::ranges::any_of(runs_at(state, incident.node), [&](const Run& run) {
+    return run.incident == incident.id && run.awaits == Awaits::Approval;
+  });
+}
+
 Need need_of_node(const State& state, const Incident& incident) {
   const auto found = state.nodes.find(incident.node);
   if (found == state.nodes.end()) return {};
@@ -52,6 +58,9 @@ Need need_of_node(const State& state, const Incident& incident) {
   if (in_vain) need.at = std::min(need.at, state.now);
   need.starting = is_starting(state, node) && !lasts && !in_vain;
   if (need.starting) need.at = std::max(need.at, node.start_until);
+  if (state.level >= kGatePromptPlaybooks && is_bad(node.verdict) &&
+      awaits_approval(state, incident))
+    need.at = std::min(need.at, state.now);
   return need;
 }
 

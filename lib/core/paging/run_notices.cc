@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "core/health/quiet.h"
 #include "core/model/spec_keys.h"
 #include "core/model/template.h"
 #include "core/paging/outbox.h"
@@ -84,6 +85,20 @@ void tell_of_failure(Applying& ap, const Run& run) {
                   ". The " + notice.text;
   }
   notice.text = notice_text(ap.state, std::move(notice.text));
+  queue_alert(ap, std::move(notice));
+}
+
+void request_approval(Applying& ap, const Run& run) {
+  const State& state = ap.state;
+  const std::string& receiver = state.spec.route.receiver;
+  if (state.level < kGatePromptPlaybooks || receiver.empty() || is_quiet(state, run.node)) return;
+  const Incident* incident = incident_of(state, run);
+  if (incident != nullptr && stands(state, *incident)) return;
+  const std::string number = std::to_string(run.id.value);
+  Alert notice = notice_of(run, receiver, Severity::Warning);
+  notice.key = state.cluster + "/run-" + number + "/approval/" + message_number(state, 1);
+  notice.text = notice_text(state, "The playbook `" + run.playbook + "` needs your approval for " +
+                                       run.node + ": `fettle approve " + number + "`.");
   queue_alert(ap, std::move(notice));
 }
 

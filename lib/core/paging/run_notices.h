@@ -13,6 +13,10 @@ namespace fettle::core {
 /// the page of the fault tells them.
 void tell_of_failure(Applying& ap, const Run& run);
 
+/// The run has begun to wait for approval. Asks the route's receiver, unless the alert of its fault
+/// does that.
+void request_approval(Applying& ap, const Run& run);
+
 /// Does the run's step `notify.send`, and says what became of its message. One to the route's own
 /// receiver stands on the page of the fault, as long as there is one.
 Result<std::string> send_notice(Applying& ap, Run& run);

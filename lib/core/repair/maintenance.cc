@@ -179,6 +179,7 @@ void continue_maintenance(Applying& ap, const std::string& name) {
     if (work.run && ap.state.open.contains(*work.run)) return;
     if (work.until <= ap.state.now || (idle && work.run)) {
       node.work.reset();  // its time is over, or it could not be taken out: the run tells why
+      if (ap.state.level >= kGateSwitch) ap.touched.insert(node.service);  // its standby leaves
       if (ap.state.level >= kGateStopTable) ap.watches_changed = true;
     } else if (leaves_at_once(ap.state, name)
                    ? !work.run

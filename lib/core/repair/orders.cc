@@ -13,6 +13,7 @@
 #include "core/repair/run_history.h"
 #include "core/repair/run_steps.h"
 #include "core/repair/runs.h"
+#include "core/repair/standby.h"
 #include "core/repair/stops/may_stop.h"
 #include "core/repair/traffic.h"
 #include "core/state/hold.h"
@@ -105,6 +106,7 @@ ClientAnswer restore_later(Applying& ap, const command::Restore& command, const 
   NodeState& node = ap.state.nodes.at(command.node);
   if (node.admin == Admin::InService) return refused(Code::Conflict, why.reason);
   node.wanted_back = true;
+  reclaim_place(ap, command.node);
   const std::string reason = "restored " + said_by(command.by, command.reason);
   cancel_runs_of(ap, command.node, reason);
   hand_to_fettle(ap, command.node, reason);
@@ -153,6 +155,38 @@ Initiator initiator_of_retry(const State& state, const Run& old) {
   if (first == Initiator::Protective || (first == Initiator::Operator && old.deliberate))
     return first;
   return old.origin == Origin::Order && old.deliberate ? Initiator::Operator : Initiator::Manual;
+}
+
+/// `fettle switch`. Its isolation is no order to keep the node out, so the node is a warm standby.
+ClientAnswer switch_to_standby(Applying& ap, const command::RunPlaybook& command) {
+  constexpr Duration kSwitchesWithin = std::chrono::minutes(1);
+  const std::string& name = command.node;
+  const auto node = steerable(ap, name);
+  if (!node) return refused(node.error());
+  if (const auto standby = stands_in_for(ap.state, name))
+    return {.text = *standby + " serves in the place of " + name + " already"};
+  if ((*node)->role != NodeRole::Active)
+    return refused(Code::Conflict, name + " is a standby. Name the node that is to leave traffic");
+  if (const auto freeze = freeze_hold(ap.state, (*node)->service))
+    return refused(Code::Conflict, to_string(*freeze));
+  if (const auto why = why_no_standby(ap.state, name)) return refused(Code::Conflict, *why);
+  if (const auto open = open_runs_of(ap.state, name); !open.empty()) {
+    return refused(Code::Conflict,
+                   "run " + std::to_string(open.front().value) + " is at " + name + " already");
+  }
+  PlaybookSpec playbook = own_playbook(ap.state.spec, Origin::Order, Does::TakeOut);
+  playbook.name = kOperatorSwitch;
+  playbook.trigger.verdict = Trigger::Manual;
+  playbook.steps.insert(playbook.steps.begin(),
+                        {.id = "promote",
+                         .action = "service.promote",
+                         .declared = {.means = {.does = Does::Promote, .idempotent = true}},
+                         .timeout = kSwitchesWithin});
+  const RunId id = start_run(ap, {.playbook = std::move(playbook),
+                                  .node = name,
+                                  .initiator = Initiator::Operator,
+                                  .reason = "switched " + said_by(command.by, command.reason)});
+  return {.text = "run " + std::to_string(id.value), .number = id.value};
 }
 
 }  // namespace
@@ -309,6 +343,8 @@ ClientAnswer let_proceed(Applying& ap, const command::Proceed& command) {
 }
 
 ClientAnswer run_playbook(Applying& ap, const command::RunPlaybook& command) {
+  if (ap.state.level >= kGateSwitch && command.playbook == kOperatorSwitch)
+    return switch_to_standby(ap, command);
   const auto& playbooks = ap.state.spec.playbooks;
   const auto playbook = std::ranges::find(playbooks, command.playbook, &PlaybookSpec::name);
   if (playbook == playbooks.end()) {

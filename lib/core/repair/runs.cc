@@ -428,6 +428,7 @@ RunId start_run(Applying& ap, RunOrder order) {
     observe(ap, kept);
   } else if (kept.mode == Mode::Approve) {
     kept.awaits = Awaits::Approval;
+    request_approval(ap, kept);
   } else {
     begin_run(ap, kept);
     continue_run(ap, id);

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "core/health/agreement_hints.h"
 #include "core/health/calm.h"
 #include "core/health/liveness.h"
+#include "core/health/observed.h"
 #include "core/health/standing.h"
 #include "core/repair/node_version.h"
 #include "core/repair/parts.h"
@@ -20,8 +22,38 @@ namespace {
 bool is_called(const State& state, const std::string& node) {
   return std::ranges::any_of(runs_at(state, node), [&](const Run& run) {
     const StepProgress* step = step_of(run);
-    return step != nullptr && step->means.does == Does::Promote && step->node == node;
+    if (step == nullptr || step->means.does != Does::Promote || step->node != node) return false;
+    return state.level < kGateSwitch || (step->started_at && run.awaits == Awaits::Nothing);
   });
+}
+
+bool is_maintained(const State& state, const NodeState& node) {
+  return state.level >= kGateSwitch && node.work &&
+         (!node.work->left || node.admin != Admin::InService);
+}
+
+/// Its traffic is to move although it has not failed.
+bool is_relieved(const State& state, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  return state.level >= kGateSwitch && node.role == NodeRole::Active &&
+         (is_maintained(state, node) || is_called(state, name)) &&
+         !only_observes(state, node.service);
+}
+
+/// The node is a standby because its traffic was switched to another.
+bool is_switched(const State& state, const std::string& name) {
+  return state.level >= kGateSwitch &&
+         std::ranges::any_of(state.nodes.rows(), [&](const NodeRow& row) {
+           return row.stands_in && row.value().stands_for == name;
+         });
+}
+
+/// Whoever serves in the place of `node` does so for `heir` from now on; empty: for nobody.
+void pass_place_on(State& state, const std::string& node, const std::string& heir) {
+  if (state.level < kGateSwitch) return;
+  for (const NodeRow& row : state.nodes.rows()) {
+    if (row.stands_in && row.value().stands_for == node) state.nodes.at(row.key).stands_for = heir;
+  }
 }
 
 /// The node needs a standby in its place.
@@ -61,6 +93,12 @@ Match match(const State& state, const std::string& service_name) {
     const bool wanted = service->builtin != BuiltIn::Off || is_called(state, node.name);
     if (wanted) found.missing.push_back(node.name);
   }
+  for (const NodeSpec& node : service->nodes) {  // failed nodes come first
+    if (found.missing.size() == found.warm.size()) break;
+    const bool is_listed =
+        replaced.contains(node.name) || std::ranges::count(found.missing, node.name) > 0;
+    if (!is_listed && is_relieved(state, node.name)) found.missing.push_back(node.name);
+  }
   return found;
 }
 
@@ -80,6 +118,7 @@ bool is_warm(const State& state, const std::string& name) {
     return false;
   }
   if (planned_run_at(state, name) != nullptr) return false;  // somebody works on it
+  if (is_maintained(state, node)) return false;
   if (has_unwanted_version(state, name)) return false;
   if (is_held_by_warning(state, *service, name) && !needs_every_node(state, *service)) return false;
   const bool canary = std::ranges::any_of(
@@ -159,22 +198,39 @@ std::optional<Hold> place_hold(const State& state, const std::string& standby) {
   return std::nullopt;
 }
 
-void took_over(Applying& ap, const std::string& standby, bool by_person) {
+std::optional<std::string> why_no_standby(const State& state, const std::string& name) {
+  const std::string& service = state.nodes.at(name).service;
+  if (const auto hold = crash_hold(state, service)) return to_string(*hold);
+  if (state.level >= kGateSwitch && only_observes(state, service) &&
+      !has_failed(state.nodes.at(name)))
+    return service + " is in observe mode, where no standby takes over";
+  if (match(state, service).warm.empty()) return "no_standby: none of its service is warm";
+  return std::nullopt;
+}
+
+void took_over(Applying& ap, const std::string& standby, const Run& run) {
   NodeState& node = ap.state.nodes.at(standby);
   const auto place = place_for(ap.state, standby);
-  if (place || by_person) node.role = NodeRole::Active;
+  if (!is_builtin(run.origin)) reclaim_place(ap, standby);
+  if (place || run.deliberate) node.role = NodeRole::Active;
   if (!place) return;  // if nobody is missing any more it leaves again
   const ServiceSpec* service = ap.service(node.service);
   NodeState& failed = ap.state.nodes.at(*place);
+  const bool returns = ap.state.level >= kGateSwitch && failed.stands_for == standby;
+  pass_place_on(ap.state, standby, "");
+  const bool maintained = is_maintained(ap.state, failed);
+  const bool switches = ap.state.level >= kGateSwitch && !maintained && !has_failed(failed);
   // One with another version only helps out.
-  const bool swaps = service != nullptr && service->failback == Failback::Swap &&
+  const bool swaps = !maintained && !switches && service != nullptr &&
+                     service->failback == Failback::Swap &&
                      have_same_version(ap.state, standby, *place);
-  if (swaps) {
+  if (swaps || switches) {
     failed.role = NodeRole::Standby;
     ap.watches_changed = true;  // a standby is compared before it returns
-  } else {
-    node.stands_for = *place;
   }
+  if (swaps && ap.state.level >= kGateSwitch)
+    node.stands_for = std::exchange(failed.stands_for, "");
+  if (!swaps && !(switches && returns)) node.stands_for = *place;
   const std::string text = standby + " took over for " + *place;
   if (failed.incident) note(ap, *failed.incident, "standby.promoted", text);
   ap.happened({.kind = "standby.promoted",
@@ -185,14 +241,25 @@ void took_over(Applying& ap, const std::string& standby, bool by_person) {
                .reason = text});
 }
 
+void reclaim_place(Applying& ap, const std::string& name) {
+  NodeState& node = ap.state.nodes.at(name);
+  if (node.role != NodeRole::Standby || !is_switched(ap.state, name)) return;
+  node.role = NodeRole::Active;
+  ap.watches_changed = true;
+  ap.touched.insert(node.service);
+}
+
 void stand_down(Applying& ap, const std::string& standby) {
   NodeState& node = ap.state.nodes.at(standby);
   if (node.stands_for.empty()) return;
   const auto other = ap.state.nodes.find(node.stands_for);
-  const bool back = other == ap.state.nodes.end() || (other->second.admin == Admin::InService &&
-                                                      other->second.verdict == Verdict::Healthy);
-  if (!back) return;
-  node.stands_for.clear();
+  if (other != ap.state.nodes.end()) {
+    const NodeState& own = other->second;
+    const bool switched = ap.state.level >= kGateSwitch && own.role == NodeRole::Standby;
+    const bool serves = own.admin == Admin::InService && own.verdict == Verdict::Healthy;
+    if (!serves || switched || is_maintained(ap.state, own)) return;
+  }
+  pass_place_on(ap.state, standby, std::exchange(node.stands_for, ""));
   node.role = NodeRole::Standby;
   ap.watches_changed = true;
 }

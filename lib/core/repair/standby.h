@@ -1,6 +1,10 @@
 // Standbys: a spare node is an ordinary server that Fettle keeps out of traffic, warm. It takes the
 // place of an active node that fails: before that one leaves, if it still answers something. What
 // happens then to the node that failed is the service's `failback`. Steps of apply().
+//
+// It also takes over on purpose, whatever `failback` says, and then `stands_for` the node:
+//   under maintenance    the node keeps its role, and returns when the work ends
+//   `service.promote`    the node becomes the standby, until a step or an operator restores it
 #pragma once
 
 #include <optional>
@@ -17,10 +21,13 @@ inline constexpr Duration kCrashTogether = std::chrono::seconds(30);
 /// A sick node that still answers waits so long for the standby to take over.
 inline constexpr Duration kTakesOverWithin = std::chrono::seconds(10);
 
+/// The playbook that command::RunPlaybook names for `fettle switch`.
+inline constexpr const char* kOperatorSwitch = "operator-switch";
+
 /// The standby is warm: healthy, and its canary has passed if it has one.
 bool is_warm(const State& state, const std::string& standby);
 
-/// The failed node whose place the standby is to take now; nothing: it stands by.
+/// The node whose place the standby is to take now; nothing: it stands by.
 std::optional<std::string> place_for(const State& state, const std::string& standby);
 /// The standby that is to take the node's place now.
 std::optional<std::string> standby_for(const State& state, const std::string& node);
@@ -38,8 +45,13 @@ std::optional<Hold> failback_hold(const State& state, const std::string& node);
 /// Whoever is to serve in the standby's place comes into traffic before it leaves.
 std::optional<Hold> place_hold(const State& state, const std::string& standby);
 
-/// The standby is in traffic now; `by_person`: because somebody said so.
-void took_over(Applying& ap, const std::string& standby, bool by_person);
+/// Why no standby can take the place of the node that a step or an operator names.
+std::optional<std::string> why_no_standby(const State& state, const std::string& node);
+
+/// The run has put the standby into traffic.
+void took_over(Applying& ap, const std::string& standby, const Run& run);
+/// If the node's traffic was switched away, it is active again, and so returns once it is healthy.
+void reclaim_place(Applying& ap, const std::string& node);
 /// A standby that stands in for a node until that one serves again stands by once more.
 void stand_down(Applying& ap, const std::string& standby);
 

@@ -81,7 +81,7 @@ void restored(Applying& ap, const Run& run) {
   set_admin(ap, step.node, Admin::InService, Owner::Nobody, step.reason);
   node.out_by = RunId{0};
   node.wanted_back = node.owed_return = false;
-  if (node.role == NodeRole::Standby) took_over(ap, step.node, run.deliberate);
+  if (node.role == NodeRole::Standby) took_over(ap, step.node, run);
 }
 
 /// The spec, which may have changed while an attempt was open, has a director of the service there.

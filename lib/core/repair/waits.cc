@@ -7,17 +7,22 @@
 #include "core/health/agreement.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/hangs.h"
+#include "core/health/host_reports.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
+#include "core/model/playbook_traits.h"
 #include "core/repair/attempts.h"
 #include "core/repair/maintenance.h"
+#include "core/repair/matching.h"
 #include "core/repair/next/start_steps.h"
 #include "core/repair/own_playbooks.h"
 #include "core/repair/restarts.h"
+#include "core/repair/run_history.h"
 #include "core/repair/run_steps.h"
+#include "core/repair/rungs.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/standby.h"
 #include "core/repair/stops/drain_guards.h"
@@ -131,10 +136,9 @@ bool answers_badly(const NodeState& node) {
   return node.verdict == Verdict::Degraded || (node.verdict == Verdict::Down && wrong);
 }
 
-/// The node is down for a difference or another model that each observer began to see after
-/// `since`.
-bool differs_anew(const State& state, const NodeState& node, Time since) {
-  if (node.verdict != Verdict::Down || !is_wrong_after_start(state, node.cause)) return false;
+/// The node is down for a fault that each observer began to see after `since`.
+bool is_down_anew(const State& state, const NodeState& node, Time since) {
+  if (node.verdict != Verdict::Down) return false;
   std::vector<Vote> votes = votes_of(state, node);
   std::erase_if(votes, [](const Vote& vote) { return !is_bad(vote.opinion); });
   return !votes.empty() && std::ranges::all_of(votes, [&](const Vote& vote) {
@@ -177,6 +181,45 @@ std::optional<Wait> bad_start_in_place(const State& state, const Run& run) {
               .again = until};
 }
 
+/// A playbook for the node's present fault has not had its turn, and the run is not for that fault.
+bool hides_playbook(const State& state, const Run& run, const std::string& name) {
+  const NodeState& node = state.nodes.at(name);
+  if (run.origin == Origin::File && takes(playbook_of(state, run), node)) return false;
+  return std::ranges::any_of(matching(state, name, true), [&](const PlaybookSpec* one) {
+    return !is_passive(*one) && tried_for(state, node, one->name) == nullptr &&
+           used_up_until(state, *one, name) <= state.now;
+  });
+}
+
+/// The process that the run has started has a fault that no start explains. The rest of the start
+/// period would only delay the alert, and the playbook for that fault.
+std::optional<Wait> own_fault_of_start(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const NodeState& node = state.nodes.at(step.node);
+  if (state.level < kGatePromptPlaybooks || node.verdict != Verdict::Down ||
+      is_of_rollout(state, run))
+    return std::nullopt;
+  bool has_started = false;
+  for (std::uint32_t i = 0; i < run.step; ++i) {
+    has_started = has_started ||
+                  (starts_node(playbook_of(state, run).steps[i]) &&
+                   run.steps[i].node == step.node && run.steps[i].state == StepState::Succeeded);
+  }
+  if (!has_started) return std::nullopt;
+  Wait wait{.reason = "waits until " + step.node + " is healthy",
+            .late = step.node + " is down after its restart: " + node.reason,
+            .in_vain = node.cause == Outcome::Nonsense && is_down_anew(state, node, step.began)};
+  if (wait.in_vain) return wait;
+  const bool responds = node.cause == Outcome::BadStatus
+                            ? !may_be_loading(state, node)
+                            : answers_badly(node) || node.cause == Outcome::Differs;
+  const bool is_own = (is_canary(node.cause_of) && responds) || needs_more_than_restart(node);
+  if (!is_own || !hides_playbook(state, run, step.node)) return std::nullopt;
+  wait.again = step.began + kOldFaultEndsWithin;
+  wait.in_vain = wait.again <= state.now;
+  return wait;
+}
+
 }  // namespace
 
 Wait health_wait(const State& state, const Run& run) {
@@ -195,12 +238,14 @@ Wait health_wait(const State& state, const Run& run) {
         .again = warm};
   }
   // The model has loaded, so the rest of the start period would only delay the alert.
-  if (run.origin == Origin::Repair && differs_anew(state, node, step.began)) {
+  if (run.origin == Origin::Repair && is_wrong_after_start(state, node.cause) &&
+      is_down_anew(state, node, step.began)) {
     const char* does = node.cause == Outcome::Differs ? " still differs" : " is down";
     return {.late = name + does + " after its restart: " + node.reason, .in_vain = true};
   }
   if (ordered_start_hangs(node) && node.start.hangs_at > run.steps.front().began)
     return {.late = "the start of " + name + " hung", .in_vain = true};
+  if (auto wait = own_fault_of_start(state, run)) return *std::move(wait);
   const bool is_own = run.origin == Origin::Repair && state.level >= kGateNoDeadEnd;
   if (node.verdict != Verdict::Healthy) {
     Wait wait{.reason = "waits until " + name + " is healthy",
@@ -268,11 +313,14 @@ Wait standby_wait(const State& state, const Run& run) {
     if (standby.stands_for == name) return {.over = true, .reason = other + " stands in for it"};
   }
   if (node.role == NodeRole::Standby) return {.over = true, .reason = "another one took its place"};
-  if (const auto hold = crash_hold(state, node.service)) {
-    return {.late = to_string(*hold), .in_vain = true};
-  }
+  if (auto why = why_no_standby(state, name)) return {.late = *std::move(why), .in_vain = true};
   const auto standby = standby_for(state, name);
-  if (!standby) return {.late = "no_standby: none of its service is warm", .in_vain = true};
+  if (!standby) {
+    return {.late = state.level >= kGateSwitch
+                        ? "no_standby: each warm one is needed for another node"
+                        : "no_standby: none of its service is warm",
+            .in_vain = true};
+  }
   return {.reason = *standby + " takes over",
           .late = *standby + " did not take over within " + to_string(run.steps[run.step].timeout)};
 }

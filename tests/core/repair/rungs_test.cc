@@ -134,6 +134,22 @@ TEST(Approval, IsAwaitedWhileTheNodeLeavesTraffic) {
   EXPECT_EQ(story.performed.back().action, kExec);
 }
 
+TEST(Approval, IsRequestedAtOnceAndOnlyOnce) {
+  if (EngineStory::level < kGatePromptPlaybooks) return;
+  for (const Trigger trigger : {Trigger::Down, Trigger::Healthy}) {  // with an alert, and without
+    PlaybookSpec asks = asks_first();
+    asks.trigger.verdict = trigger;
+    EngineStory story = healthy({"a", "b", "c"}, {asks});
+    dies(story, "a");
+    if (trigger == Trigger::Healthy) story.all_say("a", Verdict::Healthy);
+    story.pass(story.engine.state().spec.route.group_wait);
+    const auto& outbox = story.engine.state().outbox;
+    ASSERT_EQ(outbox.size(), 1U);
+    EXPECT_TRUE(outbox.begin()->second.text.contains("fettle approve "))
+        << outbox.begin()->second.text;
+  }
+}
+
 TEST(Approval, HoldsBackTheRougherRungsToo) {
   PlaybookSpec gentle = rung("gentle", 20, 1);
   gentle.mode = Mode::Approve;

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/repair/maintenance.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
@@ -270,6 +271,170 @@ TEST(Promote, FailsIfNobodyIsWarm) {
   is_done(story, kIsolate, "a");
   EXPECT_EQ(story.last_run().reason, "no_standby: none of its service is warm");
   EXPECT_EQ(story.node("a").admin, Admin::Isolated) << "the isolation stands";
+}
+
+ClientAnswer switches(EngineStory& story, const std::string& node) {
+  return story.tell(command::RunPlaybook{.playbook = kOperatorSwitch, .node = node, .by = "ann"});
+}
+
+/// The nodes that are in traffic.
+Names serving(const EngineStory& story) {
+  Names names;
+  for (const auto& [name, node] : story.engine.state().nodes) {
+    if (node.admin == Admin::InService) names.push_back(name);
+  }
+  return names;
+}
+
+/// `in` comes into traffic, and only then `out` leaves.
+void changes_places(EngineStory& story, const std::string& in, const std::string& out) {
+  EXPECT_EQ(story.performed.back().action, kRestore);
+  is_done(story, kRestore, in);
+  EXPECT_EQ(story.acted_on(kIsolate).back(), out);
+  is_done(story, kIsolate, out);
+}
+
+EngineStory with_switched_node(Failback failback, Names nodes = {"a", "s"}) {
+  EngineStory story = with_standby(failback, std::move(nodes));
+  EXPECT_TRUE(switches(story, "a").ok);
+  changes_places(story, "s", "a");
+  return story;
+}
+
+TEST(Switch, LastsUntilTheNodeIsRestored) {
+  if (EngineStory::level < kGateSwitch) return;
+  for (const Failback failback : {Failback::Swap, Failback::Return, Failback::Manual}) {
+    EngineStory story = with_switched_node(failback);
+    story.pass(minutes(30));
+    EXPECT_EQ(serving(story), Names{"s"});
+    EXPECT_EQ(story.last_run().state, RunState::Succeeded);
+    EXPECT_EQ(switches(story, "a").text, "s serves in the place of a already");
+    story.tell(command::Restore{.node = "a", .by = "ann"});
+    changes_places(story, "a", "s");
+    EXPECT_EQ(serving(story), Names{"a"});
+    EXPECT_TRUE(is_warm(story.engine.state(), "s"));
+    EXPECT_TRUE(story.due_alerts.empty());
+  }
+}
+
+TEST(Switch, IsUndoneByASwitchOfTheStandby) {
+  if (EngineStory::level < kGateSwitch) return;
+  EngineStory story = with_switched_node(Failback::Return);
+  ASSERT_TRUE(switches(story, "s").ok);
+  changes_places(story, "a", "s");
+  EXPECT_EQ(serving(story), Names{"a"});
+  EXPECT_EQ(story.node("a").stands_for + story.node("s").stands_for, "");
+}
+
+TEST(Switch, LeavesTheNodeAsAWarmStandby) {
+  if (EngineStory::level < kGateSwitch) return;
+  EngineStory story = with_switched_node(Failback::Swap, {"a", "b", "s"});
+  story.all_say("b", Verdict::Down, Outcome::Refused);
+  is_done(story, kIsolate, "b");
+  is_done(story, kRestore, "a");
+  story.all_say("b", Verdict::Healthy);
+  story.pass(minutes(10));
+  EXPECT_EQ(serving(story), (Names{"a", "s"}));
+  EXPECT_EQ(story.acted_on(kIsolate), (Names{"s", "a", "b"})) << "s is still needed";
+}
+
+TEST(Switch, IsUndoneOnceARestoredNodeIsHealthy) {
+  if (EngineStory::level < kGateSwitch) return;
+  EngineStory story = with_switched_node(Failback::Manual);
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  story.tell(command::Restore{.node = "a", .by = "ann"});
+  EXPECT_EQ(serving(story), Names{"s"});
+  story.all_say("a", Verdict::Healthy);
+  changes_places(story, "a", "s");
+}
+
+TEST(Switch, IsRefusedWithItsReason) {
+  if (EngineStory::level < kGateSwitch) return;
+  EngineStory story = with_standby();
+  EXPECT_EQ(switches(story, "s").text, "s is a standby. Name the node that is to leave traffic");
+  EXPECT_EQ(switches(story, "x").text, "no node named x");
+  story.all_say("s", Verdict::Degraded, Outcome::Slow);
+  EXPECT_EQ(switches(story, "a").text, "no_standby: none of its service is warm");
+  story.all_say("s", Verdict::Healthy);
+  story.tell(command::Freeze{.length = minutes(5), .by = "ann"});
+  EXPECT_TRUE(switches(story, "a").text.starts_with("freeze: "));
+  EXPECT_EQ(story.acted_on(kRestore), Names{});
+}
+
+EngineStory with_playbook(PlaybookSpec playbook) {
+  Spec spec = unit_spec({"a", "b", "s"});
+  spec.services[0].nodes.back().role = NodeRole::Standby;
+  spec.playbooks = {std::move(playbook)};
+  EngineStory story = units_healthy(spec, {});
+  is_done(story, kIsolate, "s");
+  return story;
+}
+
+TEST(Promote, ReplacesAHealthyNodeUntilAStepRestoresIt) {
+  if (EngineStory::level < kGateSwitch) return;
+  PlaybookSpec around =
+      playbook("around", {{.id = "promote", .action = kPromote, .timeout = minutes(1)},
+                          program(),
+                          {.id = "back", .action = kRestore}});
+  around.trigger.verdict = Trigger::Manual;
+  EngineStory story = with_playbook(around);
+  story.tell(command::RunPlaybook{.playbook = "around", .node = "a", .by = "ann"});
+  is_done(story, kRestore, "s");
+  is_done(story, kIsolate, "a");
+  EXPECT_EQ(serving(story), (Names{"b", "s"}));
+  const auto work = std::ranges::find(story.performed, kExec, &Task::action);
+  ASSERT_NE(work, story.performed.end());
+  story.tell(command::TaskFinished{work->key, {TaskState::Done, "", {}}});
+  changes_places(story, "a", "s");
+  EXPECT_EQ(serving(story), (Names{"a", "b"}));
+}
+
+TEST(Promote, WaitsForItsApproval) {
+  if (EngineStory::level < kGateSwitch) return;
+  PlaybookSpec asks =
+      playbook("asks", {{.id = "promote", .action = kPromote, .timeout = minutes(1)}});
+  asks.mode = Mode::Approve;
+  asks.trigger.verdict = Trigger::Degraded;
+  EngineStory story = with_playbook(asks);
+  story.all_say("a", Verdict::Degraded, Outcome::Slow);
+  EXPECT_EQ(story.acted_on(kRestore), Names{});
+  story.tell(command::Proceed{story.last_run().id, Awaits::Approval, "ann", ""});
+  changes_places(story, "s", "a");
+}
+
+TEST(Standby, ServesWhileANodeIsMaintained) {
+  if (EngineStory::level < kGateSwitch) return;
+  EngineStory story = with_standby(Failback::Swap, {"a", "s"});
+  story.tell(command::Maintain{.node = "a", .by = "ann"});
+  changes_places(story, "s", "a");
+  EXPECT_EQ(story.node("a").admin, Admin::Maintenance);
+  story.all_say("a", Verdict::Down, Outcome::Refused);
+  story.all_say("a", Verdict::Healthy);
+  story.pass(kWellFor);
+  changes_places(story, "a", "s");
+  EXPECT_EQ(serving(story), Names{"a"});
+  EXPECT_TRUE(is_warm(story.engine.state(), "s"));
+  EXPECT_TRUE(story.due_alerts.empty());
+}
+
+TEST(Standby, ThatFailsDuringAMaintenanceHandsItsPlaceOn) {
+  if (EngineStory::level < kGateSwitch) return;
+  for (const Failback failback : {Failback::Swap, Failback::Return}) {
+    Spec spec = unit_spec({"a", "s", "t"});
+    spec.services[0].nodes[1].role = spec.services[0].nodes[2].role = NodeRole::Standby;
+    spec.services[0].failback = failback;
+    spec.services[0].max_isolated = 2;
+    EngineStory story = units_healthy(spec, {});
+    is_done(story, kIsolate, "s");
+    is_done(story, kIsolate, "t");
+    story.tell(command::Maintain{.node = "a", .by = "ann"});
+    changes_places(story, "s", "a");
+    story.all_say("s", Verdict::Down, Outcome::Refused);
+    changes_places(story, "t", "s");
+    story.tell(command::Restore{.node = "a", .by = "ann"});
+    changes_places(story, "a", "t");
+    EXPECT_EQ(serving(story), Names{"a"});
+  }
 }
 
 }  // namespace standby_test

@@ -90,6 +90,19 @@ const FAULTS = {
     asked: [/^check-gpu chat-b/],
     stays: (node) => node.verdict === 'healthy' && node.role === 'standby',
   },
+  'switch-over': {
+    tells: 'an operator starts it, and a standby is there',
+    standby: C.name,
+    node: B,
+    strike: async (site) => {
+      await site.run('fettle', 'run', 'switch-over', '--node', B.name);
+      await site.until(`nodes ${C.name}`, (node) => node.role === 'standby' && !node.gets_traffic, SEEN_MS);
+      await site.until(() => site.asked(), (lines) => /chat-b serves again/.test(lines.join()), SEEN_MS);
+    },
+    runs: ['switch-over'],
+    asked: [/^POST \/sites\/here .*A standby serves for chat-b/, /^check-gpu chat-b/],
+    kept: true,
+  },
   'correlated-failure': {
     tells: 'kill -9 of two of three servers at once',
     strike: (site) => Promise.all([kill(site, A), kill(site, B)]),

@@ -107,6 +107,61 @@ class Site : public ToldStory {
   }
 };
 
+void starts_slowly(ServiceSpec& service) { service.probes.front().start_period = minutes(15); }
+
+/// `a` has died and been restarted. The playbook `mends` is for faults of its canary.
+void restart_beside_playbook(Site& site) {
+  Spec spec = site.engine.state().spec;
+  spec.playbooks = {playbook("mends", {program()})};
+  spec.playbooks.front().trigger.reasons = {"nonsense", "bad_body"};
+  declare(spec, story_actions());
+  ASSERT_TRUE(site.tell(command::ApplySpec{.spec = spec, .by = "test"}).ok);
+  MemberFacts facts = site.engine.state().members.at("m2");
+  facts.allow["exec"] = {"/usr/local/lib/fettle/*"};
+  site.meets(facts);
+  site.dies("a");
+  ASSERT_EQ(site.restarts(), 1U);
+  site.live(seconds(5));
+}
+
+void responds_badly(Site& site, Outcome outcome) {
+  site.finds("a", kCanary, Verdict::Down, outcome);
+  site.returns("a");
+}
+
+TEST(OwnFault, NonsenseOfTheNewProcessEndsTheWaitAtOnce) {
+  if (EngineStory::level < kGatePromptPlaybooks) return;
+  Site site({"a", "b", "c"}, starts_slowly);
+  restart_beside_playbook(site);
+  responds_badly(site, Outcome::Nonsense);
+  EXPECT_EQ(site.acted_on(kExec).size(), 1U);
+  EXPECT_EQ(site.restarts(), 1U);
+}
+
+TEST(OwnFault, AnotherOneGetsItsPlaybookOnceNoReportCanBeOfTheOldProcess) {
+  if (EngineStory::level < kGatePromptPlaybooks) return;
+  Site site({"a", "b", "c"}, starts_slowly);
+  restart_beside_playbook(site);
+  responds_badly(site, Outcome::BadBody);
+  site.live(seconds(24));
+  EXPECT_EQ(site.acted_on(kExec).size(), 0U);
+  site.live(seconds(1));
+  EXPECT_EQ(site.acted_on(kExec).size(), 1U);
+}
+
+TEST(OwnFault, NonsenseFromBeforeTheRestartIsNone) {
+  if (EngineStory::level < kGatePromptPlaybooks) return;
+  Site site({"a", "b", "c"}, starts_slowly);
+  site.finds("a", kCanary, Verdict::Down, Outcome::Nonsense);
+  site.reports("a", {});
+  site.until_restart();
+  ASSERT_EQ(site.restarts(), 1U);
+  const RunId restart = site.last_run().id;
+  site.live(minutes(2));
+  EXPECT_EQ(site.restarts(), 1U);
+  EXPECT_FALSE(is_over(site.engine.state().runs.at(restart).state));
+}
+
 TEST(RestartPolicy, ARestartThatHelpedIsRepeatedWithABackOffUpToAnHour) {
   Site site;
   site.dies("a");
