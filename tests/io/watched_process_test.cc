@@ -229,6 +229,13 @@ TEST(ProcessGroup, AnEngineIsKnownByTheNameOfItsProcess) {
       ProcessGroup(script.pid(), "no-such-id", core::UnitKind::Container).read(false).has_engine);
 }
 
+TEST(ProcessGroup, SoIsAFurtherRankOfVllm) {
+  const Script script("ctypes.CDLL(None).prctl(15, b'VLLM::Worker_PP1')\nstep()");
+  ASSERT_TRUE(script.at_step());
+  EXPECT_TRUE(
+      ProcessGroup(script.pid(), "no-such-id", core::UnitKind::Container).read(false).has_engine);
+}
+
 TEST(ProcessGroup, AnOlderOllamaIsAnEngineOnlyWithItsRunner) {
   const Script script(R"(
 ctypes.CDLL(None).prctl(15, b'ollama')

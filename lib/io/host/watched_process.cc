@@ -48,7 +48,9 @@ core::Duration from_ticks(std::uint64_t ticks) {
 bool is_compiler(const ProcessStat& stat) { return std::ranges::count(kCompilers, stat.name) > 0; }
 
 bool is_engine(const ProcessStat& stat) {
-  return std::ranges::count(kEnginePrograms, stat.name) > 0;
+  // A further rank of vLLM has no EngineCore. Its workers' names end with their kind and number.
+  return std::ranges::count(kEnginePrograms, stat.name) > 0 ||
+         std::string_view(stat.name).starts_with("VLLM::Worker");
 }
 
 /// Before 0.30, Ollama computes in children with its own name. It may only be a proxy without one.
