@@ -6,6 +6,7 @@
 #include "api/questions.h"
 #include "api/routes/reads.h"
 #include "api/server/events.h"
+#include "base/text.h"
 #include "group/loaded_log.h"
 #include "io/host/proc_files.h"
 #include "io/loop/descriptor.h"
@@ -22,7 +23,7 @@ Result<store::LoadedGroup> load_copy_in(const std::string& folder, const std::st
     std::filesystem::copy_file(database + ending, copy + ending, failed);
     if (failed && failed != std::errc::no_such_file_or_directory)
       return fail(Code::Io,
-                  "copy " + database + ending + " to " + folder + ": " + failed.message());
+                  joined({"copy", database + ending, "to", folder + ":", failed.message()}, " "));
   }
   FETTLE_TRY(const auto store, store::GroupStore::open(copy));
   return store->load();

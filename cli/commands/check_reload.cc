@@ -52,6 +52,7 @@ struct SpecOnHost {
 /// A host that has joined names no spec files, but an operator may put one where others have them.
 SpecOnHost spec_on_host(const std::string& config, const spec::MemberFile& member) {
   std::vector<std::string> patterns;
+  patterns.reserve(member.spec_files.size());
   for (const spec::SpecPattern& named : member.spec_files) patterns.push_back(named.pattern);
   if (patterns.empty()) patterns.push_back(folder_above(config) + "/conf.d/*.yaml");
   SpecOnHost found{.folder = folder_above(patterns.front())};

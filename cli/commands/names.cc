@@ -50,7 +50,7 @@ Result<ResolvedName> only_engine(const std::vector<NamedNode>& all, Takes takes)
 
 Result<ResolvedName> resolve_name(const ordered_json& services, const std::string& given,
                                   Takes takes) {
-  const ResolvedName unchanged{given, given};
+  ResolvedName unchanged{given, given};
   std::vector<NamedNode> all = named_nodes(services);
   if (given.empty()) return only_engine(all, takes);
   if (takes == Takes::NodeOrService) return unchanged;

@@ -28,7 +28,7 @@ Result<StoredRead> read_history(const std::string& data_dir, const std::string& 
 }
 
 std::string time_and_age(core::WallTime time, core::WallTime now) {
-  const std::string text = time_cell(core::to_string(time)) + " UTC";
+  std::string text = time_cell(core::to_string(time)) + " UTC";
   if (now < time) return text;
   return text + ", " + rough_time(static_cast<double>(now.ms - time.ms)) + " ago";
 }

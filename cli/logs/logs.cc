@@ -32,7 +32,7 @@ bool has_engine(const up::Paths& paths, const std::string& name) {
 /// counts only if neither another one nor that daemon could be meant.
 Result<std::optional<up::Paths>> find_own_up(const Common& common, const Options& options) {
   if (!options.up_name.empty()) {
-    FETTLE_TRY(const up::Paths paths, up::paths_of_name(options.up_name));
+    FETTLE_TRY(up::Paths paths, up::paths_of_name(options.up_name));
     if (up::is_private(paths.folder)) return paths;
     return fail(Code::NotFound, "You have no `fettle up --name " + paths.name + "`.");
   }
@@ -84,7 +84,8 @@ Status print_of_node(const Daemon& daemon, const Options& options) {
 }
 
 /// While the system's fettled does not run, its stored data still names each node's unit.
-Daemon with_stored_spec(Daemon daemon) {
+Daemon with_stored_spec(const Daemon& given) {
+  Daemon daemon = given;
   daemon.when_absent = [explain = daemon.when_absent](
                            const std::string& socket, const std::string& target,
                            const Error& error) -> Result<io::HttpAnswer> {

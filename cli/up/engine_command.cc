@@ -42,7 +42,7 @@ setup::Words with_variables(setup::Words environment,
   std::erase_if(environment, [&](const std::string& entry) {
     return variables.contains(entry.substr(0, entry.find('=')));
   });
-  for (const auto& [name, value] : variables) environment.push_back(name + "=" + value);
+  for (const auto& [name, value] : variables) environment.push_back((name + "=").append(value));
   return environment;
 }
 

@@ -33,6 +33,19 @@ std::vector<std::string> nodes_in(const Units& units) {
   return nodes;
 }
 
+std::unexpected<Error> cannot_stop(const std::string& node) {
+  return fail(Code::Conflict, node +
+                                  " has no `unit` or `container` in the spec, so Fettle cannot "
+                                  "stop or start it. To do that yourself: fettle maintain " +
+                                  node);
+}
+
+std::unexpected<Error> refusal_for_run(const Run& run, const std::string& node) {
+  const std::string number = std::to_string(run.id.value);
+  return fail(Code::Conflict, "run " + number + " (" + run.playbook + ") is at work on " + node +
+                                  ". Wait for it, or end it: fettle cancel " + number);
+}
+
 /// Fails unless Fettle can stop and start each of them, and no restart or rollout is at work there.
 Result<Units> units_named(const Applying& ap, const std::string& name) {
   FETTLE_TRY(const std::vector<std::string> named, named_nodes(ap, {name}));
@@ -40,18 +53,13 @@ Result<Units> units_named(const Applying& ap, const std::string& name) {
   for (const std::string& node : nodes_in(units)) {
     const std::string& unit = spec_of(ap.state, node)->unit;
     if (unit.empty() || unit_kind(unit) == UnitKind::Command) {
-      return fail(Code::Conflict, node +
-                                      " has no `unit` or `container` in the spec, so Fettle cannot "
-                                      "stop or start it. To do that yourself: fettle maintain " +
-                                      node);
+      return cannot_stop(node);
     }
     if (auto why = why_no_restart(ap.state, node)) return std::unexpected(*std::move(why));
     const Run* run = planned_run_at(ap.state, node);
     if (run == nullptr || run->playbook == kOperatorStop || run->playbook == kOperatorStart)
       continue;
-    const std::string number = std::to_string(run->id.value);
-    return fail(Code::Conflict, "run " + number + " (" + run->playbook + ") is at work on " + node +
-                                    ". Wait for it, or end it: fettle cancel " + number);
+    return refusal_for_run(*run, node);
   }
   return units;
 }
