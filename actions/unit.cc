@@ -81,6 +81,7 @@ class UnitAction final : public Action {
     order.awaits_supervisor = core::flag_option(task.input, "awaits_supervisor");
     order.stays_stopped = core::flag_option(task.input, core::kStaysStopped);
     order.only_if_new = core::flag_option(task.input, core::kOnlyIfNew);
+    order.only_one_try = core::flag_option(task.input, core::kOnlyOneTry);
     const auto node = core::parse_address(core::text_option(task.input, "node_address"));
     const bool follows = node && core::flag_option(task.input, "follows_container");
     const auto ask = [this, order, end, node, follows,

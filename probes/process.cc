@@ -51,6 +51,19 @@ Look process_fault(Outcome outcome, const std::string& text) {
       .outcome = outcome, .detail = text, .host = {.text = text, .remedy = core::Remedy::Restart}};
 }
 
+bool has_ended_by_itself(const PartProcesses& part) {
+  const PartProcesses::State& state = part.state();
+  return state.is_absent && (!state.main || state.ended) &&
+         part.stop_sign() == core::StopSign::ByItself;
+}
+
+bool is_of_this_host(const io::SockAddress& address) {
+  return std::ranges::any_of(io::each_of(address), [](const io::SockAddress& one) {
+    const auto parsed = core::parse_address(to_string(one));
+    return parsed && io::is_own(parsed->host);
+  });
+}
+
 class ProcessProbe final : public Probe {
  public:
   ProcessProbe(const Target& target, ProbeContext& context)
@@ -68,7 +81,7 @@ class ProcessProbe final : public Probe {
     if (context.host == nullptr) return;
     processes_ = NodeProcesses::of(*context.host, target);
     if (processes_->parts().empty()) return;
-    all_parts_local_ = processes_->parts().size() == target.parts.size();
+    has_several_parts_ = target.parts.size() > 1;
     const core::PartSpec& first = target.parts.front();
     if (first.host == context.host->settings().member) first_unit_ = first.unit;
     unlisted_.emplace(*context.host, target.parts);
@@ -132,7 +145,8 @@ class ProcessProbe final : public Probe {
       const PartProcesses::State& state = part->state();
       if (!state.ended || state.ended_at < ended_at) continue;
       ended = state.ended;
-      ended->failed_worker = state.failed && part->unit() != first_unit_;
+      ended->failed_worker =
+          (state.failed || has_ended_by_itself(*part)) && part->unit() != first_unit_;
       ended_at = state.ended_at;
     }
     if (ended && oom_kills_->killed(ended->pid, start_->monotonic)) {
@@ -158,12 +172,12 @@ class ProcessProbe final : public Probe {
   void take_sample() {
     core::ProcessSample sample = sum_of_parts(*processes_, *gpus_);
     if (sample.at == last_.at || sample.at == core::kNever) return;
-    sample.is_whole = sample.is_whole && all_parts_local_;
     sample.port_open = served_;
     wraps_container_ = false;
     for (const auto& part : processes_->parts()) {
       const io::GroupUsage& usage = part->state().usage;
       if (part->unit() == first_unit_ && usage.pids.size() > 1) sample.front_cpu = usage.main_cpu;
+      if (usage.activity && usage.activity->owns_port) port_owner_ = part->unit();
       wraps_container_ = wraps_container_ || usage.container_main != 0;
     }
     unlisted_->take(*processes_, sample);
@@ -193,7 +207,6 @@ class ProcessProbe final : public Probe {
 
   /// Why idle processes would confirm no hang; empty: they would.
   [[nodiscard]] std::string why_idle_is_unknown() const {
-    if (!all_parts_local_) return "it has parts that this host does not see";
     if (!unlisted_->sign().empty()) return "it has parts that the spec does not list";
     for (const auto& part : processes_->parts()) {
       const PartProcesses::State& state = part->state();
@@ -249,6 +262,7 @@ class ProcessProbe final : public Probe {
       alarm_on_news();
     };
     port_.begin(kPortAcceptsWithin, tried, [this](const io::SockAddress& to) {
+      if (has_several_parts_) has_address_ = is_of_this_host(to);
       const auto knocked = [this](std::optional<io::End> end, const std::string& text) {
         port_.answer(end ? outcome_of(*end) : Outcome::Pass, text);
       };
@@ -272,6 +286,23 @@ class ProcessProbe final : public Probe {
     return stable_hash(boot_id + std::to_string(start_->boot.ns));
   }
 
+  [[nodiscard]] core::PartReport part_report() const {
+    core::PartReport report;
+    const auto& parts = processes_->parts();
+    if (has_address_ == false) report.head = "";
+    if (has_address_ == true && parts.size() == 1) report.head = parts.front()->unit();
+    if (has_address_ == true && !port_owner_.empty()) report.head = port_owner_;
+    for (const auto& part : parts) {
+      const PartProcesses::State& state = part->state();
+      if (has_ended_by_itself(*part)) report.ended = part->unit();
+      if (state.is_absent || state.ended) report.lives[part->unit()] = 0;
+      if (state.main && !state.ended)
+        report.lives[part->unit()] =
+            stable_hash(host_boot_id() + std::to_string(state.main->began.ns));
+    }
+    return report;
+  }
+
   [[nodiscard]] Look current() const {
     if (!processes_) return {Outcome::Nothing, "this member does not read its host"};
     Look look = of_processes();
@@ -282,6 +313,7 @@ class ProcessProbe final : public Probe {
         io::Loop::now() - made_at_ < kFirstSampleWithin)
       look.host.stop = core::StopSign::Awaited;
     look.host.start = starts_.report(*processes_);
+    if (has_several_parts_) look.host.part = part_report();
     if (!host_boot_id().empty()) look.host.start.boot = stable_hash(host_boot_id());
     return look;
   }
@@ -346,9 +378,11 @@ class ProcessProbe final : public Probe {
   std::optional<UnlistedParts> unlisted_;  // if it has a part on this host
   core::Time made_at_ = io::Loop::now();
   bool trying_port_ = false;
-  bool all_parts_local_ = false;  // and each has a unit or container
-  std::string first_unit_;        // of the part that serves the port, if that is local
-  core::HostReport reported_;     // what the scheduler knows of
+  bool has_several_parts_ = false;
+  std::optional<bool> has_address_;  // this host; nothing: the address is not resolved yet
+  std::string port_owner_;           // the unit, if one was seen to own the port
+  std::string first_unit_;           // of the part that serves the port, if that is local
+  core::HostReport reported_;        // what the scheduler knows of
 
   // Of the present start.
   std::optional<NodeProcesses::Start> start_;

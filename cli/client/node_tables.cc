@@ -82,7 +82,10 @@ std::string next_act_text(const ordered_json& node) {
 }
 
 void print_unit_and_next_act(const ordered_json& node) {
-  if (const std::string unit = runs_as(node); !unit.empty()) line("runs as:  " + unit);
+  std::vector<std::string> units;
+  for (const ordered_json& part : node.value("parts", ordered_json::array({node})))
+    units.push_back(runs_as(part) + (part.value("failed", false) ? " (failed)" : ""));
+  if (const std::string all = joined(units); !all.empty()) line("runs as:  " + all);
   if (const auto activity = node.value("activity", ordered_json()); activity.is_object())
     line("activity: " + cell(activity["text"]));
   if (const std::string next = next_act_text(node); !next.empty()) line("next:     " + next);

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <optional>
 
+#include "cli/client/node_tables.h"
 #include "cli/commands/names.h"
 #include "cli/commands/stored_history.h"
 #include "cli/commands/system_fettled.h"
@@ -55,27 +56,54 @@ Result<std::optional<up::Paths>> find_own_up(const Common& common, const Options
   return fail(Code::Invalid, "There are several engines. Name one: " + joined(names, ", ") + ".");
 }
 
+/// Of the node's parts on `host`, the one that has failed, or else the first. Else the node itself.
+ordered_json part_to_read(const ordered_json& node, const std::string& host) {
+  std::optional<ordered_json> found;
+  for (const ordered_json& part : node.value("parts", ordered_json::array())) {
+    if (part.value("host", "") == host && (!found || part.value("failed", false))) found = part;
+  }
+  return found.value_or(node);
+}
+
+/// On the standard error, so that the output stays the engine's own.
+void name_other_parts(const ordered_json& node, const ordered_json& shown,
+                      const std::string& name) {
+  for (const ordered_json& part : node.value("parts", ordered_json::array())) {
+    if (part == shown) continue;
+    const std::string container = part.value("container", "");
+    const std::string by_hand =
+        container.empty() ? "journalctl -u " + part.value("unit", "") : "docker logs " + container;
+    const bool is_here = part.value("host", "") == shown.value("host", "");
+    std::fprintf(stderr, "%s is %s. To read it there: %s\n",
+                 part.value("failed", false) ? "The part that has failed" : "Another part",
+                 runs_as(part).c_str(),
+                 printable(is_here ? by_hand : "fettle logs " + name).c_str());
+  }
+}
+
 Status print_of_node(const Daemon& daemon, const Options& options) {
   FETTLE_TRY(const ordered_json services, read_services(daemon));
   FETTLE_TRY(const ResolvedName name, resolve_name(services, options.name, Takes::Node));
   Client client(daemon);
   FETTLE_TRY(const ordered_json node,
              client.get("/v1/nodes/" + key_part(name.name) + "?consistency=stale"));
-  const std::string unit = node.value("unit", "");
-  const std::string container = node.value("container", "");
-  if (unit.empty() && container.empty()) {
+  if (node.value("unit", "").empty() && node.value("container", "").empty()) {
     return fail(Code::Conflict, name.for_user +
                                     " has no `unit` or `container` in the spec, so Fettle does not "
                                     "know where its output is.");
   }
   FETTLE_TRY(const ordered_json status, client.get("/v1/status?consistency=stale"));
-  const std::string host = node.value("host", "");
   std::string own_host = status.value("member", "");  // the stored data does not have it
   if (own_host.empty()) own_host = system_configuration().value_or(spec::MemberFile{}).name;
+  const ordered_json part = part_to_read(node, own_host);
+  const std::string host = part.value("host", "");
   if (!daemon.server.empty() || host != own_host) {
     return fail(Code::Conflict, "An engine's output can only be read on its host. Run on " + host +
                                     ": fettle logs " + name.for_user);
   }
+  name_other_parts(node, part, name.for_user);
+  const std::string unit = part.value("unit", "");
+  const std::string container = part.value("container", "");
   if (!container.empty()) return print_of_container(container, options);
   if (unit != core::kUpUnit) return print_of_unit(unit, options);
   up::Paths paths{daemon.socket.substr(0, daemon.socket.rfind("/run/"))};

@@ -49,7 +49,11 @@ void CauseWatcher::watch(const std::vector<core::Watch>& watches) {
     if (!node) node = std::make_shared<Node>(watch.node);
     const auto part =
         std::ranges::find(watch.parts, host_.settings().member, &core::PartSpec::host);
-    node->part = part == watch.parts.end() ? core::PartSpec{} : *part;
+    const auto is_chosen = [&](const core::PartSpec& one) {
+      return one.host == node->part.host && one.unit == node->part.unit;
+    };
+    if (!watch.hints.must_prove || std::ranges::none_of(watch.parts, is_chosen))
+      node->part = part == watch.parts.end() ? core::PartSpec{} : *part;
     node->errors = watch.errors;
     node->is_down = watch.hints.must_prove;
   }
@@ -60,6 +64,10 @@ void CauseWatcher::probed(const core::Sample& sample, const core::Judgement& jud
   if (known == nodes_.end()) return;
   Node& node = *known->second;
   if (const auto since = judgement.needs.gpu_error_since) search_gpu_error(known->second, *since);
+  // Of several parts on this host, the log of the first that ends explains the fault.
+  if (!sample.host.part.ended.empty() && !node.has_ended_part)
+    node.part.unit = sample.host.part.ended;
+  if (!sample.host.part.ended.empty()) node.has_ended_part = true;
   if (judgement.opinion)
     node.fails = std::ranges::any_of(judgement.opinion->classes,
                                      [](const auto& said) { return core::is_bad(said.grade); });
@@ -69,6 +77,7 @@ void CauseWatcher::probed(const core::Sample& sample, const core::Judgement& jud
     node.started = {};
   }
   if (is_well) {
+    node.has_ended_part = false;
     node.log.reset();
     node.read_at = {};
     if (!std::exchange(node.diagnosis, {}).line.empty()) found_(node.name, {});

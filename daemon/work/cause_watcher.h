@@ -31,7 +31,8 @@ class CauseWatcher {
  private:
   struct Node {
     std::string name;
-    core::PartSpec part;  // the first on this host; without a unit there is no log
+    core::PartSpec part;          // the first on this host; without a unit there is no log
+    bool has_ended_part = false;  // in this fault, and `part` is that one
     core::Texts errors;
     bool is_down = false;  // by the cluster
     bool fails = false;    // by this member

@@ -8,6 +8,7 @@
 #include "core/health/assignment.h"
 #include "core/health/canary_hints.h"
 #include "core/health/director_hosts.h"
+#include "core/health/part_reports.h"
 #include "core/health/shared_work.h"
 #include "core/repair/director_watches.h"
 #include "core/state/codec.h"
@@ -52,6 +53,7 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
         mix(digest->second, turn.of);
         mix(digest->second, turn.called ? 1 : 0);
         mix(digest->second, told);
+        mix(digest->second, stable_hash(encode(core::parts_watch(state, spec, observer))));
         mix(digest->second,
             stable_hash(encode(core::work_elsewhere(state, balancers, spec.name, observer))));
       }

@@ -26,7 +26,8 @@ const std::vector<std::string> kLaterDirectors{"nftables", "address", "etcd"};
 /// The nodes' addresses in one service, and whose they are.
 using Addresses = std::map<core::Address, std::string>;
 
-/// The machines of a node that runs on several. The first one is the node's own host.
+/// The machines of a node that runs on several. The first one counts as its head, until
+/// another one's host reports that it has the address (core/health/part_reports.h).
 void parse_parts(Section& section, Reader& reader, core::NodeSpec& node) {
   if (!reader.has("parts")) return;
   std::set<std::pair<std::string, std::string>> taken;

@@ -231,6 +231,7 @@ void PartProcesses::runtime_names(pid_t pid, const std::string& group, ExitCause
   if (pid != 0 && lives() && pid == state_.main->pid) return;
   ask_later();
   state_.failed = failed;
+  state_.is_absent = pid == 0;
   if (pid != 0) return open({.pid = pid, .group = group});
   opening_.reset();
   if (state_.main && state_.main->group == group) cause_ = cause;

@@ -50,6 +50,7 @@ class PartProcesses {
     std::optional<core::EndedProcess> ended;
     core::Time ended_at;
     bool failed = false;      // its runtime says so, and does not start it again
+    bool is_absent = false;   // its runtime says that it has no main process
     io::GroupUsage usage;     // without PIDs unless the main process lives
     std::string why_unknown;  // while there are no PIDs
     bool blocked = false;     // that is because a right is missing or the runtime hangs

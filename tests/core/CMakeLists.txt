@@ -6,7 +6,8 @@ set(stories
   engine/contract engine/engine engine/members engine/recovery engine/revisions engine/settle
   engine/discovery engine/spec_changes engine/usable engine/waking
   health/agreement health/canary health/gateway_downtime health/hangs health/host_reports
-  health/liveness health/measurements health/outage_reports health/planned_stops
+  health/liveness health/measurements health/outage_reports health/part_reports
+  health/planned_stops
   health/quiet health/safe_checks health/shared_work health/silence health/witness
   paging/follow_up paging/outbox paging/pages paging/pages_later paging/route
   planned/drill planned/rollout planned/rollout_trouble planned/strategies

@@ -479,7 +479,7 @@ services:
   core::StepSpec restart;
   restart.declared.what = core::Uses::Unit;
   restart.declared.means.does = core::Does::Restart;
-  EXPECT_TRUE(core::acts_on(node, restart).empty()) << "one restart, and no rounds";
+  EXPECT_TRUE(core::acts_on({}, node, restart).empty()) << "one restart, and no rounds";
   EXPECT_EQ(core::texts_option(spec.services[0].probes.back().options, "xid"),
             (core::Texts{{"13", "ignore"}, {"79", "reset"}}));
 }

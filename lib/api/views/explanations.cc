@@ -7,6 +7,7 @@
 
 #include "core/health/hang_limit.h"
 #include "core/health/host_reports.h"
+#include "core/health/part_reports.h"
 #include "core/model/unit_name.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/stops/may_stop.h"
@@ -65,6 +66,15 @@ bool was_blocked_by(const core::Incident& incident, std::string_view rule) {
 }
 
 }  // namespace
+
+void add_parts(nlohmann::ordered_json& view, const core::State& state, const core::NodeSpec& spec) {
+  for (const core::PartSpec& part : spec.parts) {
+    auto& one = view["parts"].emplace_back(nlohmann::ordered_json{{"host", part.host}});
+    add_unit(one, part.unit);
+    one["gpus"] = part.gpus;
+    one["failed"] = &part == core::failed_part(state, spec);
+  }
+}
 
 void add_unit(nlohmann::ordered_json& view, const std::string& unit) {
   const core::RestartCommand command = core::restart_command_of(unit);
@@ -142,6 +152,7 @@ void add_explanations(nlohmann::ordered_json& view, const core::State& state,
   if (spec == nullptr) return;
   view["host"] = spec->host;
   add_unit(view, spec->unit);
+  add_parts(view, state, *spec);
   if (incident.resolved_at) return;
   view["next_act"] = next_act_view(state, incident.node);
   view["activity"] = activity_view(state, incident.node);

@@ -12,6 +12,8 @@ namespace fettle::api {
 
 /// Adds `unit` and `container`, of which at least one is empty. `unit` is as the spec keeps it.
 void add_unit(nlohmann::ordered_json& view, const std::string& unit);
+/// Adds `parts`, if the node has any.
+void add_parts(nlohmann::ordered_json& view, const core::State& state, const core::NodeSpec& spec);
 
 /// `{what, at, text, key}` of core::next_act(); `at` is a wall time, or null.
 nlohmann::ordered_json next_act_view(const core::State& state, const std::string& node);

@@ -81,7 +81,12 @@ Parts parts_of(const core::Spec& spec) {
     parts["service " + service.name] = fields_of(service);
     for (const core::NodeSpec& node : service.nodes) {
       if (service.discover.from != core::NodeSource::Spec) break;  // no file names them
-      Fields& fields = parts["node " + service.name + "/" + node.name] = fields_of(node);
+      core::NodeSpec written = node;
+      if (!node.parts.empty()) {  // the cluster may have found another head since
+        written.host = node.parts.front().host;
+        written.unit = node.parts.front().unit;
+      }
+      Fields& fields = parts["node " + service.name + "/" + node.name] = fields_of(written);
       for (std::size_t i = 0; i < node.parts.size(); ++i) {
         Writer writer(fields, "parts[" + std::to_string(i) + "].");
         core::PartSpec part = node.parts[i];

@@ -263,11 +263,7 @@ ordered_json node_view(const core::State& state, const std::string& name) {
   ordered_json view = node_brief(state, *spec);
   view["service"] = node.service;
   view["server"] = spec->server;
-  for (const core::PartSpec& part : spec->parts) {
-    ordered_json& one = view["parts"].emplace_back(ordered_json{{"host", part.host}});
-    add_unit(one, part.unit);
-    one["gpus"] = part.gpus;
-  }
+  add_parts(view, state, *spec);
   view["zone"] = spec->zone;
   view["observers"] = node.observers;
   view["work_planned"] = state.nodes.at(name).work.has_value();
@@ -416,6 +412,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
   const core::NodeSpec& spec = *core::spec_of(state, name);
   view["host"] = spec.host;
   add_unit(view, spec.unit);
+  add_parts(view, state, spec);
   return view;
 }
 

@@ -90,7 +90,7 @@ UnitWork::Next UnitWork::begin(Time now) {
       !order_.by_person && !hangs &&
       (supervisor_tries() || (order_.fault_age.count() > 0 && (loads || facts_.age < fault)));
   if (order_.what == UnitOrder::What::Check) {
-    const bool fresh = new_since && comes_up();
+    const bool fresh = new_since && is_up(facts_);  // the other parts cannot wait for a crash loop
     const std::string text =
         fresh ? " was restarted by " + runtime_of(order_.unit) + " already" : " may be restarted";
     return {.answer = TaskResult{TaskState::Done, unit + text, {{"fresh", fresh}}}};
@@ -101,7 +101,9 @@ UnitWork::Next UnitWork::begin(Time now) {
     started_ = now;
     return watch_start(now);
   }
-  return ordered(now, order_.what == UnitOrder::What::Start ? Ask::Start : Ask::Restart);
+  // systemd lets a start wait for `RestartSec`, and a restart not.
+  const bool starts = order_.what == UnitOrder::What::Start && !is_scheduled();
+  return ordered(now, starts ? Ask::Start : Ask::Restart);
 }
 
 UnitWork::Next UnitWork::ordered(Time now, Ask ask) {
@@ -125,6 +127,10 @@ UnitWork::Next UnitWork::watch_stop(Time now) {
     phase_ = Phase::Starting;
     invocation_ = facts_.invocation;
     started_ = now;
+    return watch_start(now);
+  }
+  if (order_.only_one_try && is_scheduled() && facts_.invocation != invocation_) {
+    phase_ = Phase::Starting;
     return watch_start(now);
   }
   if (gone() && !facts_.job) {
@@ -152,7 +158,8 @@ UnitWork::Next UnitWork::watch_start(Time now) {
     ++ends_;
   }
   const bool over = gone() && !facts_.job;
-  if (over || ends_ >= kEndsMax) {
+  const bool has_ended = ends_ > 0 || is_scheduled() || facts_.restarting;
+  if (over || ends_ >= kEndsMax || (order_.only_one_try && has_ended)) {
     const std::string times = ends_ < 2 ? "" : std::to_string(ends_) + " times ";
     return ended(unit_in_words(order_.unit) + " ended " + times + "while it started" +
                  (last_end_.empty() ? "" : ": " + last_end_));
@@ -183,12 +190,14 @@ UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
 UnitWork::Next UnitWork::ended(std::string text) const {
   Options output{{kStartEnded, true}};
   if (out_of_memory_) output[kStartOutOfMemory] = true;
+  if (order_.what == UnitOrder::What::Start && phase_ != Phase::Starting &&
+      facts_.invocation == invocation_)
+    output[kNeverRan] = true;
   return {.answer = TaskResult{TaskState::Failed, std::move(text), std::move(output)}};
 }
 
 bool UnitWork::supervisor_tries() const {
-  const bool scheduled = facts_.active == "activating" && facts_.pid == 0 && !facts_.job;
-  return facts_.restarting || (order_.awaits_supervisor && scheduled);
+  return facts_.restarting || (order_.awaits_supervisor && is_scheduled());
 }
 
 TaskResult UnitWork::late() const {

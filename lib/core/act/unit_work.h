@@ -63,6 +63,7 @@ struct UnitOrder {
   bool awaits_supervisor = false;  // a restart that systemd has scheduled is not brought forward
   bool stays_stopped = false;      // `fettle up` does not start it at its own next start either
   bool only_if_new = false;        // a process that has run for long is not stopped
+  bool only_one_try = false;       // a start has failed at its first end, whoever tries again
 };
 
 class UnitWork {
@@ -104,6 +105,9 @@ class UnitWork {
   Next watch_start(Time now);
   Next done(Time now, const std::string& what) const;
   Next ended(std::string text) const;
+  bool is_scheduled() const {
+    return facts_.active == "activating" && facts_.pid == 0 && !facts_.job;
+  }
   bool supervisor_tries() const;
   bool comes_up() const { return is_up(facts_) || supervisor_tries(); }
   bool gone() const { return facts_.active == "inactive" || facts_.active == "failed"; }

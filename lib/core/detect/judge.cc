@@ -234,14 +234,16 @@ bool Judge::note_host(ProbeState& probe, const Sample& sample, Outcome outcome) 
       is_bad(probe.grade) ? outcome == probe.outcome : outcome != Outcome::CannotProbe;
   const bool other_life = std::exchange(probe.host.life, sample.host.life) != sample.host.life;
   const bool other_start = std::exchange(probe.host.start, sample.host.start) != sample.host.start;
+  const bool other_part = std::exchange(probe.host.part, sample.host.part) != sample.host.part;
   const bool other_sign = std::exchange(probe.host.stop, sample.host.stop) != sample.host.stop ||
-                          other_life || other_start;
+                          other_life || other_start || other_part;
   if (!decides || sample.host == probe.host) return other_sign;
   HostReport report = is_bad(probe.grade) ? sample.host
                                           : HostReport{.gpus = sample.host.gpus,
                                                        .stop = sample.host.stop,
                                                        .life = sample.host.life,
-                                                       .start = sample.host.start};
+                                                       .start = sample.host.start,
+                                                       .part = sample.host.part};
   report = bounded(std::move(report));
   return std::exchange(probe.host, report) != report || other_sign;
 }
@@ -443,6 +445,7 @@ std::optional<ClassOpinion> Judge::answer(const NodeState& node, const Question&
     opinion.host.stop = std::max(opinion.host.stop, probe.host.stop);
     opinion.host.life = std::max(opinion.host.life, probe.host.life);
     if (probe.host.start != StartReport{}) opinion.host.start = probe.host.start;
+    if (probe.host.part != PartReport{}) opinion.host.part = probe.host.part;
     if (probe.agreement.differs || opinion.agreement == AgreementReport{}) {
       opinion.agreement = probe.agreement;
     }

@@ -27,7 +27,7 @@ struct EndedProcess {
   int pid = 0;
   bool gone = false;  // false: it is still ending, and may hold its sockets
   ExitCause cause;
-  /// It is a worker that its runtime calls failed. The port is another part's, and shows nothing.
+  /// It is a worker that has ended by itself. The port is another part's, and shows nothing.
   bool failed_worker = false;
   /// It is no wrapper, and no second instance that lost the port to another.
   bool is_server = true;

@@ -5,6 +5,7 @@
 
 #include "core/health/director_hosts.h"
 #include "core/health/host_reports.h"
+#include "core/health/part_reports.h"
 #include "core/model/playbook_traits.h"
 #include "core/repair/node_version.h"
 #include "core/state/codec.h"
@@ -152,6 +153,9 @@ void add_node(State& extract, const State& state, const ServiceSpec& service,
     for (const std::string& other : service.traffic.hosts) add_lost_member(extract, other);
   }
   add_lost_member(extract, spec.host);
+  if (has_several_parts(state, spec)) {
+    for (const PartSpec& part : spec.parts) add_lost_member(extract, part.host);
+  }
   const NodeState& known = state.nodes.at(spec.name);
   NodeState& node = append_node(extract, spec, without_verdict(known));
   node.watch_revision = watch_revision_of(state, spec.name, own.host);

@@ -9,6 +9,7 @@
 #include "core/engine/apply_spec.h"
 #include "core/engine/node_sources.h"
 #include "core/health/canaries.h"
+#include "core/health/part_reports.h"
 #include "core/health/troubles.h"
 #include "core/model/container_name.h"
 #include "core/model/spec_keys.h"
@@ -167,6 +168,7 @@ void take_replicas(Applying& ap, const command::ReportDirectors& report) {
 }
 
 Spec with_found_nodes(const Spec& before, Spec next) {
+  keep_heads(before, next);
   for (ServiceSpec& service : next.services) {
     const ServiceSpec* old = find_service(before, service.name);
     const NodeSource from = service.discover.from;

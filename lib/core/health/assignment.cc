@@ -10,6 +10,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/liveness.h"
+#include "core/health/part_reports.h"
 #include "core/health/shared_work.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -268,8 +269,8 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
           if (std::ranges::find(lookers, member) != lookers.end()) watch.probes.push_back(probe);
         }
         if (host_reports && std::ranges::count(lookers_from(node, From::Host), member) > 0) {
-          watch.parts = spec.parts;
-          if (spec.parts.empty()) watch.parts = {{spec.host, spec.unit, spec.gpus}};
+          watch.parts = head_first(spec);
+          watch.other_parts = parts_watch(state, spec, member);
         }
         watch.errors = service.errors;
         watch.hangs = {hang_after_of(service), has_canary(service), service.judges_work,

@@ -104,6 +104,13 @@ ActivityReport activity_of(const State& state, const NodeState& node) {
   if (state.level < kGateActivity) return {};
   const ClassOpinion* said = first_opinion(
       node, kProcess, [](const ClassOpinion& one) { return one.findings.activity.works; });
+  // A part that a signal has stopped holds up all others, whatever they do.
+  const auto is_stopped = [](const ClassOpinion& one) {
+    return is_bad(one.grade) && one.findings.activity.is == Activity::Stopped;
+  };
+  if (const ClassOpinion* stopped = first_opinion(node, kProcess, is_stopped);
+      stopped != nullptr && state.level >= kGateParts)
+    said = stopped;
   if (said == nullptr)
     said = first_opinion(node, kProcess, [](const ClassOpinion& /*any*/) { return true; });
   return said == nullptr ? ActivityReport{} : said->findings.activity;

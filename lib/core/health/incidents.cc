@@ -14,6 +14,7 @@
 #include "core/health/outage_reports.h"
 #include "core/health/outages.h"
 #include "core/health/panic.h"
+#include "core/health/part_reports.h"
 #include "core/health/planned_stops.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
@@ -319,6 +320,7 @@ void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
     settle_observed(ap.state, name);
     node.halted = false;
     node.stopped_by.clear();
+    if (!is_being_restarted(ap.state, name)) node.parts.stopped.clear();
   }
   if (!node.incident) {
     if (is_bad(node.verdict) && !is_in_planned_restart(ap.state, name))
@@ -532,9 +534,12 @@ void update_diagnosis(Applying& ap, const std::string& name) {
   if (ap.state.level < kGateCauses || !node.incident || !is_bad(node.verdict)) return;
   // A restart makes probes fail too, with errors that explain nothing.
   const bool takes_response = !is_death(node.cause) && !is_being_restarted(ap.state, name);
+  // The logs of the other parts show only what has followed.
+  const PartSpec* part = failed_part(ap.state, *spec_of(ap.state, name));
   Diagnosis best;
   for (const auto& [observer, held] : node.opinions) {
     if (held.diagnosis.source == Diagnosis::Source::Response && !takes_response) continue;
+    if (part != nullptr && observer != part->host) continue;
     if (held.diagnosis.rank() > best.rank()) best = held.diagnosis;
   }
   Incident& incident = ap.state.incidents.at(*node.incident);

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "core/health/assignment.h"
+#include "core/health/hangs.h"
 #include "core/health/incidents.h"
+#include "core/health/part_reports.h"
 #include "core/health/votes.h"
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
@@ -51,7 +53,9 @@ bool step_reaches(const State& state, const StepProgress& step, const NodeSpec& 
 bool is_fettle_at_work(const State& state, const std::string& name) {
   const NodeSpec* spec = spec_of(state, name);
   if (spec == nullptr || is_drilled(state, name)) return true;
-  if (state.nodes.at(name).halted || planned_work_at(state, name).value != 0) return true;
+  const NodeState& node = state.nodes.at(name);
+  if (node.halted || !node.parts.stopped.empty() || planned_work_at(state, name).value != 0)
+    return true;
   return std::ranges::any_of(open_runs(state), [&](const Run& run) {
     return run.mode != Mode::Observe &&
            std::ranges::any_of(run.steps, [&](const StepProgress& step) {
@@ -120,6 +124,44 @@ void shorten_finished_start(const State& state, NodeState& node, Verdict verdict
                       node.start.phase == NodeStart::Phase::Over;
   if (state.level >= kGateTriggers && stop.starting && serves)
     stop.until = std::min(stop.until, state.now + kPlannedGrace);
+}
+
+/// A worker's start explains neither the loss of the head's host, nor its own host's boot beside a
+/// head that goes on.
+bool is_host_of_part_to_blame(const State& state, const NodeState& node, const NodeSpec& spec) {
+  if (!has_several_parts(state, spec) || is_operators_order(node.planned_stop.sign)) return false;
+  const Time back_at = node.parts.back_at;
+  const bool has_returned = back_at != Time{} && back_at > state.now - kPlannedGrace;
+  return state.lost.contains(spec.host) || (has_returned && replaced_part(state, spec) != nullptr);
+}
+
+/// The head is starting, and a worker is left from the start before.
+bool has_old_worker(const State& state, const NodeState& node, const NodeSpec& spec) {
+  if (!has_several_parts(state, spec) || node.start.phase == NodeStart::Phase::Over) return false;
+  return std::ranges::any_of(spec.parts, [&](const PartSpec& part) {
+    const ClassOpinion* said = said_by(node, part.host, kProcess);
+    return part.host != spec.host && said != nullptr && said->host.start.served;
+  });
+}
+
+/// A rank can seldom rejoin, so a part that starts alone does not get the whole start period. An
+/// operator gets some time to restart the others. A head that returns 503 has met its workers.
+void shorten_start_of_one_part(const State& state, const ServiceSpec& service, NodeState& node,
+                               const NodeSpec& spec) {
+  constexpr Duration kAfterBoot = std::chrono::seconds(10);
+  PlannedStop& stop = node.planned_stop;
+  if (!stop.starting) return;
+  if (replaced_part(state, spec) != nullptr) {
+    stop.until = std::min(stop.until, state.now + kPlannedGrace);
+  } else if (has_old_worker(state, node, spec)) {
+    const bool is_ordered = is_operators_order(stop.cause);
+    const bool loads =
+        may_be_loading(state, node) || (is_ordered && node.start.advanced_at == kNever);
+    const Duration patience = loads        ? std::max(start_period_of(service), kPlannedGrace)
+                              : is_ordered ? kPlannedGrace
+                                           : kAfterBoot;
+    stop.until = std::max(node.start.began + patience, state.now + std::chrono::seconds(1));
+  }
 }
 
 bool is_planned_no_more(const State& state, const NodeState& node, const HostSigns& signs) {
@@ -207,6 +249,8 @@ void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::st
   const HostSigns signs = host_signs_of(node);
   stop.sign = signs.sign;
   if (stop.sign != before.sign) stop.spent = false;
+  const NodeSpec& spec = service.nodes.at(node.place);
+  if (!is_planned_stop(node) && is_host_of_part_to_blame(ap.state, node, spec)) stop.spent = true;
   if (!is_planned_stop(node)) {
     watch_for_stop(ap, name, verdict, passed);
     if (is_bad(verdict)) begin_if_explained(ap, service, name, before.sign);
@@ -218,6 +262,7 @@ void update_planned_stop(Applying& ap, const ServiceSpec& service, const std::st
     if (is_over) end_planned_stop(ap.state, node, verdict);
   }
   shorten_finished_start(ap.state, node, verdict);
+  shorten_start_of_one_part(ap.state, service, node, spec);
   if (is_planned_stop(node)) node.fault = {};  // how its process ended is no cause
   note_change(ap, name, before);
 }

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "core/health/assignment.h"
 #include "core/health/host_reports.h"
+#include "core/health/part_reports.h"
 #include "core/health/votes.h"
 #include "core/model/start_times.h"
 #include "core/state/planned_facts.h"
@@ -49,7 +50,7 @@ struct Processes {
   StartRecipe recipe;
 };
 
-Processes processes_of(const NodeState& node, const NodeSpec& spec) {
+Processes processes_of(const State& state, const NodeState& node, const NodeSpec& spec) {
   Processes all{.idle = true};
   bool all_seen = true;
   for (const std::string& host : hosts_of(spec)) {
@@ -57,8 +58,11 @@ Processes processes_of(const NodeState& node, const NodeSpec& spec) {
     if (said == nullptr || said->host.life == 0) return {};
     const StartReport& start = said->host.start;
     all.spun = all.life == 0 ? start.spun : std::min(all.spun, start.spun);
-    all.took = std::max(all.took, start.took);
-    all.served = all.served || start.served;
+    // A worker may be left from an earlier start.
+    if (host == spec.host || !has_several_parts(state, spec)) {
+      all.took = std::max(all.took, start.took);
+      all.served = all.served || start.served;
+    }
     all.advances = all.advances || start.advances;
     all.recipe.command += start.recipe.command;
     all.recipe.arguments += start.recipe.arguments;
@@ -147,6 +151,7 @@ void note_service(const State& state, const ServiceSpec& service, NodeState& nod
     start.phase = Phase::Over;
   }
   start.hung_restarts = 0;
+  start.is_uneven = false;
 }
 
 /// A start ends with its first served request, even if the verdict has not changed by then.
@@ -265,7 +270,7 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
     start = {};
     return;
   }
-  const Processes processes = processes_of(node, *spec);
+  const Processes processes = processes_of(ap.state, node, *spec);
   const bool lives = processes.life != 0;
   if (lives && processes.life != start.life) begin(ap, service, node, processes.life);
   if (lives) confirm_loading(ap.state, service, node);
@@ -300,8 +305,8 @@ bool start_may_hang(const State& state, const NodeState& node) {
 Duration spinning_start_limit(const NodeStart& start) {
   const Duration twice =
       std::chrono::ceil<std::chrono::seconds>(2 * std::max(start.longest, start.good_took));
-  return start_patience(std::max(row_of(HangLimit::SpinningStart).length, twice),
-                        start.hung_restarts);
+  const Duration least = row_of(HangLimit::SpinningStart).length;
+  return start_patience(start.is_uneven ? least : std::max(least, twice), start.hung_restarts);
 }
 
 Time start_outlasts_until(const State& state, const NodeState& node) {

@@ -13,6 +13,7 @@
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
 #include "core/health/measurements.h"
+#include "core/health/part_reports.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -222,6 +223,9 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
         awaits_lost_host(state, service, name)) {
       answer = {Verdict::Down, answer_to(node, question).cause};
     }
+    if (question == kProcess && answer.verdict != Verdict::Down &&
+        replaced_part(state, service.nodes.at(node.place)) != nullptr)
+      answer = {Verdict::Down, Outcome::Exited, 1};
     if (state.level >= kGateNewProcess && answer.votes < quorum)
       answer = after_exit(node, question, answer);
     node.answers[question] = {answer.verdict, answer.cause};
@@ -370,7 +374,10 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   if (node.convicted != Conviction::None && (worst.verdict != Verdict::Down || needs_quorum)) {
     whole = {.worst = answer_of(node.convicted), .question = kUsers, .by_quorum = true};
   }
-  const bool new_fault = update_fault(ap.state, node, whole.question, worst.verdict);
+  const auto by_part =
+      update_part_fault(ap.state, service.nodes.at(node.place), worst.verdict, worst.cause);
+  const bool new_fault =
+      by_part ? *by_part : update_fault(ap.state, node, whole.question, worst.verdict);
   // A node that was down is well once its canary has passed, too.
   // A healthy one stays so: observers forget its canaries while load delays its health path.
   const bool stays =
@@ -476,6 +483,8 @@ void take_opinions(Applying& ap, const command::ReportOpinions& report) {
     if (!looks_at(node, report.observer)) continue;
     const bool had_work = has_waiting_work(node);
     const auto users = users_at(ap.state, node);
+    const NodeSpec& spec = *spec_of(ap.state, opinion.node);
+    const PartsWatch parts = parts_watch(ap.state, spec, spec.host);
     HeldOpinion& held = node.opinions[report.observer];
     if (held.incarnation == report.incarnation && held.sequence >= opinion.sequence) continue;
     if (take_agreement(ap, report.observer, opinion)) new_results.insert(node.service);
@@ -488,7 +497,8 @@ void take_opinions(Applying& ap, const command::ReportOpinions& report) {
     if (ap.state.level >= kGateHostReports && has_waiting_work(node) != had_work) {
       ap.watches_changed = true;
     }
-    if (users_at(ap.state, node) != users) ap.watches_changed = true;
+    if (users_at(ap.state, node) != users || parts_watch(ap.state, spec, spec.host) != parts)
+      ap.watches_changed = true;
     ap.touched.insert(node.service);
     changed.push_back(opinion.node);
   }
@@ -497,6 +507,7 @@ void take_opinions(Applying& ap, const command::ReportOpinions& report) {
   for (const std::string& node : changed) {
     update_verdict(ap, node);
     update_diagnosis(ap, node);
+    follow_head(ap, node);
   }
 }
 

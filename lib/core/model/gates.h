@@ -178,6 +178,8 @@ inline constexpr std::uint32_t kGateSwitch = 7;
 inline constexpr std::uint32_t kGatePromptPlaybooks = 7;
 /// Probes that an ended process had passed do not make its successor healthy.
 inline constexpr std::uint32_t kGateNewProcess = 7;
+/// A model on several hosts is one node (health/part_reports.h, repair/parts.h).
+inline constexpr std::uint32_t kGateParts = 7;
 /// `fettle stop` and `fettle start` (repair/stops/operator_stop.h).
 inline constexpr std::uint32_t kGateOperatorStop = 7;
 /// An ordinary start of an only node opens no incident (health/outages.h).

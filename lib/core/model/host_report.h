@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "core/model/gates.h"
+#include "core/model/part_report.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -97,6 +98,7 @@ struct HostReport {
   /// The same. It differs after each boot of the host and each start of the node; 0: not known.
   std::uint64_t life = 0;
   StartReport start{};  // also while there is no fault
+  PartReport part{};    // the same, of a node with several parts
   friend bool operator==(const HostReport&, const HostReport&) = default;
 };
 
@@ -114,6 +116,7 @@ void fields(Archive& ar, HostReport& v) {
   since(ar, kGatePlannedStops, v.stop);
   since(ar, kGateWhatIsLeft, v.life);
   since(ar, kGateKeepTrying, v.start);
+  since(ar, kGateParts, v.part);
 }
 
 }  // namespace fettle::core

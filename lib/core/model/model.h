@@ -101,7 +101,7 @@ struct NodeSpec {
   std::string server;  // its name at the director; default: name
   std::string unit;    // of systemd on that host, which it runs as; empty: nobody can restart it
   NodeRole role = NodeRole::Active;
-  std::vector<PartSpec> parts;      // if it runs on several machines; `host`, `unit`: of the first
+  std::vector<PartSpec> parts;      // if it runs on several machines; `host`, `unit`: of its head
   std::vector<std::string> gpus{};  // of a node without parts, as PartSpec has them
   /// The spec gives only a `port`. `address.host` is a name that only the member on the node's host
   /// resolves, to the address that the node's container has now (container_name.h).

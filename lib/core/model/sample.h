@@ -131,7 +131,8 @@ struct Watch {
   std::vector<ProbeSpec> probes;
   Turn turn{};  // at the probes that are asked in turn
   CanaryHints hints{};
-  std::vector<PartSpec> parts{};  // of the node, on all hosts; only if this member's is one of them
+  /// Of the node, on all hosts, with the head first; only if this member's host is one of them.
+  std::vector<PartSpec> parts{};
   AgreementHints agreement{};
   std::uint64_t version = 0;       // as DirectorWatch::versions has it
   bool follows_container = false;  // as NodeSpec has it; the first of `parts` is that container
@@ -139,6 +140,7 @@ struct Watch {
   Texts errors{};  // as ServiceSpec has them
   HangSettings hangs{};
   SharedWorkByHost elsewhere{};  // of the service's load balancers on other hosts
+  PartsWatch other_parts{};
 
   /// The node's own host reads its counters at every interval, since it times its hangs by them.
   bool takes_turns_at(const ProbeSpec& probe) const {

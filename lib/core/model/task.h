@@ -57,6 +57,10 @@ inline constexpr std::size_t kTaskTextBytesMax = 1024;
 /// Flags in the output of a failed start: its process has ended, and it was killed for memory.
 inline constexpr const char* kStartEnded = "ended";
 inline constexpr const char* kStartOutOfMemory = "out_of_memory";
+/// One more: no process has begun, so the unit is still as its last stop left it.
+inline constexpr const char* kNeverRan = "never_ran";
+/// A flag in the input of a part's start: it fails at its first end, since other parts must start.
+inline constexpr const char* kOnlyOneTry = "only_one_try";
 
 /// A flag in the input of a restart: only the hung runner is to be replaced.
 inline constexpr const char* kOnlyRunner = "only_runner";

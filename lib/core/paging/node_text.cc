@@ -10,6 +10,7 @@
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
 #include "core/health/observed.h"
+#include "core/health/part_reports.h"
 #include "core/health/serving.h"
 #include "core/health/votes.h"
 #include "core/model/unit_name.h"
@@ -140,7 +141,17 @@ std::string state_sentence(const State& state, const std::string& name, const No
 }
 
 /// The name that `journalctl -u` or `docker logs` needs, and the host to run it on.
-std::string place_sentence(const NodeSpec& spec) {
+std::string place_sentence(const State& state, const NodeSpec& spec) {
+  if (has_several_parts(state, spec)) {
+    const PartSpec* failed = failed_part(state, spec);
+    if (failed != nullptr && state.lost.contains(failed->host)) return "";
+    if (failed != nullptr)
+      return "The log of " + part_in_words(*failed) + ": `fettle logs " + spec.name + "` there.";
+    const std::vector<PartSpec> parts = head_first(spec);
+    const std::string others = parts.size() == 2 ? part_in_words(parts.back())
+                                                 : std::to_string(parts.size() - 1) + " more parts";
+    return spec.name + " runs as " + part_in_words(parts.front()) + " and " + others + ".";
+  }
   const std::string host = spec.host.empty() ? "" : " on " + spec.host;
   if (unit_kind(spec.unit) == UnitKind::Up) return spec.name + " runs under `fettle up`.";
   if (spec.unit.empty() || unit_kind(spec.unit) == UnitKind::Command)
@@ -302,7 +313,7 @@ std::vector<AlertPart> next_parts(const State& state, const Incident& incident, 
       {Useful, is_replaced(state, *spec, node) ? "A standby has taken over." : ""},
       {Useful, failed_repair(state, incident)},
       {Useful, observed_sentence(state, incident)},
-      {Needed, place_sentence(*spec)}};
+      {Needed, place_sentence(state, *spec)}};
   std::ranges::move(act_parts(state, incident, *spec, next), std::back_inserter(parts));
   parts.push_back({Extra, outlook(state, incident, next, alone)});
   return parts;

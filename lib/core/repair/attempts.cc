@@ -121,7 +121,9 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   const StepProgress& step = run.steps[run.step];
   const PartAct* part = part_act(step);
   input["unit"] = unit;
-  const bool listens = part == nullptr || step.means.does == Does::Explain;
+  const bool listens =
+      part == nullptr || (step.means.does == Does::Explain &&
+                          (part->host == spec.host || ap.state.level < kGateParts));
   if (unit == spec.unit && listens) input["node_address"] = to_string(spec.address);
   if (spec.follows_container) input["follows_container"] = true;
   input["by_person"] = passes_host_guards(ap.state, run);
@@ -182,6 +184,7 @@ Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, con
     if (act.uses.empty()) act.uses = part != nullptr ? part->unit : spec.unit;
     if (act.uses.empty()) return fail(Code::NotFound, spec.name + " has no `unit` in the spec");
     add_unit(ap, run, spec, act.uses, input);
+    add_part_input(ap.state, run.steps[run.step], input);
   }
   if (act.what == Uses::Url) {
     FETTLE_CHECK(check_url(ap.state.spec, facts->second, input));
@@ -218,7 +221,7 @@ Status begin_attempt(Applying& ap, Run& run) {
   if (service == nullptr) {
     return fail(Code::NotFound, step.node + " is not in the spec any more");
   }
-  if (step.attempt == 0) step.acts = acts_on(*node_spec, spec);
+  if (step.attempt == 0) step.acts = acts_on(ap.state, *node_spec, spec);
   const bool at_directors = moves_traffic(step.means.does);
   FETTLE_TRY(std::vector<Share> shares, at_directors
                                             ? director_shares(ap, run, *service, *node_spec)

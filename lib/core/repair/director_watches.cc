@@ -6,6 +6,7 @@
 #include "core/health/agreement_hints.h"
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
+#include "core/health/part_reports.h"
 #include "core/health/shared_work.h"
 #include "core/health/votes.h"
 #include "core/model/container_name.h"
@@ -138,7 +139,7 @@ std::vector<DirectorWatch> director_watches(const State& state, const std::strin
         watch.unfit.emplace(spec.name, Outcome::Pass);  // for the idle moment
         watch.closely = true;
       }
-      if (state.level >= kGateSharedWork && spec.host != member)
+      if (state.level >= kGateSharedWork && (spec.host != member || has_several_parts(state, spec)))
         add_activity(spec.name, node, watch);
       if (late) watch.late.insert(spec.name);
       if (is_diverted_at(state, spec.name, member)) watch.diverted.insert(spec.name);

@@ -289,7 +289,10 @@ void advance(Applying& ap, Run& run) {
     return sent ? step_succeeded(ap, run, *std::move(sent))
                 : step_failed(ap, run, sent.error().what);
   }
-  if (step.means.does == Does::AwaitHealth) return await(ap, run, health_wait(ap.state, run));
+  if (step.means.does == Does::AwaitHealth) {
+    if (!start_ended_part_again(ap, run)) await(ap, run, health_wait(ap.state, run));
+    return;
+  }
   if (step.means.does == Does::AwaitTime) {
     const Time end = step.began + pause_of(spec);
     return await(ap, run,
@@ -461,7 +464,7 @@ void task_finished(Applying& ap, const command::TaskFinished& event) {
   }
   const bool counts_fresh = part != nullptr || ap.state.level >= kGateContainers;
   if (counts_fresh && flag_option(event.result.output, "fresh")) ++step.fresh;
-  note_own_restart_result(ap, run, event.result.output);
+  if (!part_finished(ap, run, event.result)) note_own_restart_result(ap, run, event.result.output);
   keep_output(ap.state, run, event.result.output);
   if (attempt_is_closed(run)) attempt_closed(ap, run);
 }

@@ -8,6 +8,7 @@
 #include "core/health/agreement_hints.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
+#include "core/health/part_reports.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -257,8 +258,9 @@ Wait health_wait(const State& state, const Run& run) {
     const bool seen = has_ended_or_hangs(state, name);
     if (!seen && !runtime_reports_exit(state, node)) return wait;
     wait.again = step.began + (seen ? kOldFaultEndsWithin : kOldSignEndsWithin);
-    const bool new_one_ended =
-        !node.start.ordered && has_no_process(node) && spec_of(state, name)->parts.empty();
+    const NodeSpec& spec = *spec_of(state, name);
+    const bool new_one_ended = spec.parts.empty() ? !node.start.ordered && has_no_process(node)
+                                                  : ended_part(state, spec) != nullptr;
     wait.in_vain = wait.again <= state.now || new_one_ended;
     if (wait.in_vain) wait.late = name + " failed again after its restart: " + node.reason;
     return wait;

@@ -104,6 +104,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateTriggers, v.stopped_by, v.triggers);
   since(ar, kGateStopTable, v.intended_stop, v.owed_return);
   since(ar, kGateOperatorStop, v.stop);
+  since(ar, kGateParts, v.parts);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {
@@ -286,6 +287,7 @@ void fields(Archive& ar, Watch& v) {
   since(ar, kGateDiscovery, v.follows_container);
   since(ar, kGateActivity, v.hangs);
   since(ar, kGateSharedWork, v.elsewhere);
+  since(ar, kGateParts, v.other_parts);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {

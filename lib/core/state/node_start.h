@@ -42,6 +42,9 @@ struct NodeStart {
   Time advanced_at;         // when it last loaded or downloaded; kNever: it still does
   StartRecipe good_recipe;  // of the newest process that has served
   Duration good_took{0};    // its StartReport::took; `longest` has only watched starts
+
+  /// One part was started again beside others that it may have met, which then seldom rejoin.
+  bool is_uneven = false;
 };
 constexpr NodeStart::Phase enum_last(NodeStart::Phase /*any*/) { return NodeStart::Phase::Loading; }
 
@@ -51,6 +54,7 @@ void fields(Archive& ar, NodeStart& v) {
      v.ordered, v.turn_until, v.longest, v.hung_restarts, v.sight, v.gpus, v.boots);
   since(ar, kGateActivity, v.served, v.settles_at, v.spins, v.advanced_at, v.good_took,
         v.good_recipe);
+  since(ar, kGateParts, v.is_uneven);
 }
 
 }  // namespace fettle::core

@@ -110,6 +110,17 @@ void fields(Archive& ar, OperatorStop& v) {
   ar(v.since, v.until, v.run, v.stopped_at, v.holds_out, v.rebooted);
 }
 
+/// Of a node with `parts` (health/part_reports.h, repair/parts.h). Parts are named by part_key().
+struct PartsState {
+  std::set<std::string> stopped;  // by Fettle, and no process of theirs has begun since
+  std::string failed;             // the part that NodeState::fault is about; empty: not known
+  Time back_at;                   // when a part's lost host returned; kNever: one is still lost
+};
+template <typename Archive>
+void fields(Archive& ar, PartsState& v) {
+  ar(v.stopped, v.failed, v.back_at);
+}
+
 /// How the canary of a node stands (core/health/canaries.h).
 struct CanaryStand {
   enum class How : std::uint8_t {
@@ -229,6 +240,7 @@ struct NodeState {
   std::optional<Time> intended_stop;             // when it began (repair/stops/intended_stop.h)
   bool owed_return = false;  // a freeze has cut its drain short, and does not hold back its return
   std::optional<OperatorStop> stop;
+  PartsState parts;
 };
 
 inline bool is_held_stopped(const NodeState& node) {

@@ -30,8 +30,8 @@ constexpr std::array<std::string_view, 16> kCompilers{
     "ninja", "nvcc",    "cicc", "ptxas", "cudafe++", "fatbinary", "nvlink",  "hipcc",
     "cc1",   "cc1plus", "gcc",  "g++",   "c++",      "clang",     "clang++", "neuronx-cc"};
 /// The processes in which engines compute, as /proc names them: in at most 15 characters.
-constexpr std::array<std::string_view, 4> kEnginePrograms{"llama-server", "llama",
-                                                          "VLLM::EngineCor", "sglang::schedul"};
+constexpr std::array<std::string_view, 6> kEnginePrograms{
+    "llama-server", "llama", "rpc-server", "ggml-rpc-server", "VLLM::EngineCor", "sglang::schedul"};
 constexpr std::array<std::string_view, 4> kContainerClients{"docker", "docker-compose", "podman",
                                                             "nerdctl"};
 /// The commands with which a client stays for as long as its container runs.

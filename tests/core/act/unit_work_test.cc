@@ -44,6 +44,29 @@ class Story {
   Time now{seconds(100).count() * 1'000'000'000};
 };
 
+UnitFacts scheduled() {
+  UnitFacts facts = failed("exit code 1");
+  facts.active = "activating";
+  return facts;
+}
+
+TEST(UnitWork, APartsFirstStartDoesNotWaitForItsSupervisor) {
+  for (const bool is_seen_running : {true, false}) {
+    Story story({.what = UnitOrder::What::Start, .unit = "head.service", .only_one_try = true});
+    EXPECT_EQ(story.hears({.load = "loaded", .active = "inactive", .invocation = "a"}).ask,
+              Ask::Start);
+    if (is_seen_running) story.hears(running("b", seconds(0)));
+    const auto result = story.hears(scheduled()).answer;
+    ASSERT_TRUE(result);
+    EXPECT_TRUE(flag_option(result->output, kStartEnded));
+  }
+}
+
+TEST(UnitWork, AStartDoesNotWaitForRestartSec) {
+  Story story({.what = UnitOrder::What::Start, .unit = "head.service"});
+  EXPECT_EQ(story.hears(scheduled()).ask, Ask::Restart);
+}
+
 TEST(UnitWork, ARestartIsDoneOnceTheNewProcessAcceptsConnections) {
   Story story(restart());
   EXPECT_EQ(story.hears(running("a", minutes(10))).ask, Ask::Restart);

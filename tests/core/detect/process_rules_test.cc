@@ -43,6 +43,13 @@ TEST(ProcessExit, ItEndsWhenSomethingElseKeepsServingThePort) {
   EXPECT_EQ(exit.fault(), "its process was killed by signal 40");
 }
 
+TEST(ProcessExit, AWorkersCleanExitCountsAlthoughThePortIsOpen) {
+  ProcessExit exit;
+  exit.update(EndedProcess{7, true, {Kind::Code, 0}, /*failed_worker=*/true}, true);
+  for (const int second : {0, 5}) exit.port_tried(at(second), true);
+  EXPECT_EQ(exit.fault(), "its process exited with code 0");
+}
+
 TEST(ProcessExit, ACleanExitCountsOnlyIfThePortWasOpenAndIsClosed) {
   const auto after = [](bool served, bool gone, bool accepts) {
     ProcessExit exit;

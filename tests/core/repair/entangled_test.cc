@@ -192,6 +192,8 @@ TEST(Entangled, PartsOfANodeAreStartedOnceTheirHostHasTime) {
   spec.services[0].nodes[0].unit = "head.service";
   EngineStory story = units_healthy(spec);
   dies(story, "a");
+  if (EngineStory::level >= kGateParts)
+    story.pass(std::chrono::seconds(4));  // for their supervisors
   for (int i = 0; i < 2; ++i) story.answers(TaskState::Done, "kept");
   for (int i = 0; i < 4; ++i) story.answers(TaskState::Done);
   ASSERT_EQ(text_option(story.performed.back().input, "round"), "start");

@@ -43,6 +43,7 @@ Names asked_of(const EngineStory& story) {
 
 void dies_and_is_explained(EngineStory& story) {
   dies(story, "a");
+  if (EngineStory::level >= kGateParts) story.pass(seconds(4));  // for their supervisors
   story.answers(TaskState::Done, "kept: log", {{"log", std::string("NCCL timeout\n")}});
   story.answers(TaskState::Done, "kept: log", {{"log", std::string("CUDA error\n")}});
 }
@@ -100,6 +101,7 @@ TEST(Parts, AreRestartedOnceAHostIsBackThatWasLostDuringTheChecks) {
   story.pass(minutes(2));
   story.regains("m3");
   story.all_say("a", Verdict::Down, Outcome::Refused);
+  if (EngineStory::level >= kGateParts) story.pass(seconds(10));
   for (int i = 0; i < 8; ++i) story.answers(TaskState::Done);
   EXPECT_EQ(asked_of(story).back(), "start worker.service@m3");
 }

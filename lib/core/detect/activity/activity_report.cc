@@ -62,8 +62,8 @@ std::set<ActivitySign> NodeActivity::signs() const {
   if (life_.state == Activity::Stopped) return {};
   std::set<ActivitySign> signs{life_.usage.cpu_rests() ? CpuRests : CpuWorks};
   for (const auto& [sign, left] : life_.usage.preparation()) signs.insert(sign);
-  if (const auto gpu = sign_of(last().gpu)) signs.insert(*gpu);
-  if (last().gpu != GpuUse::NoGpu && last().gpu_neighbour) signs.insert(GpuNeighbour);
+  if (const auto sign = sign_of(gpu())) signs.insert(*sign);
+  if (gpu() != GpuUse::NoGpu && last().gpu_neighbour) signs.insert(GpuNeighbour);
   if (life_.wait.without_cpu > std::min(kActivityGrain, (last().at - life_.wait.since) / 4))
     signs.insert(CpuNeighbour);
   if (patience().factor > 1) signs.insert(StoodBefore);
@@ -97,10 +97,10 @@ ActivityReport NodeActivity::usual_report() const {
       counters().steps.usual_limit(*counter_options_).row != HangLimit::Steps)
     return report;
   for (const auto& [sign, seen_at] : gpu_doubts_) {
-    if (last().gpu != GpuUse::NoGpu && last().at - seen_at < kDoubtLasts) report.signs.insert(sign);
+    if (gpu() != GpuUse::NoGpu && last().at - seen_at < kDoubtLasts) report.signs.insert(sign);
   }
   HangLimit row = report.signs.empty() ? HangLimit::Steps : HangLimit::SharedGpu;
-  if (last().gpu == GpuUse::Unknown) {
+  if (gpu() == GpuUse::Unknown) {
     report.signs = {ActivitySign::GpuUnreadable};
     row = HangLimit::Computing;
   }
@@ -158,10 +158,24 @@ void NodeActivity::add_readings(Sample& sample) const {
   }
   if (!last().is_engine && !seen_busy_ && !sees_server())
     readings.emplace(kIdleUnknown, "they have not been seen to compute yet, and may be a proxy");
+  if (!knows_all_parts() && record_->parts.role() != PartsWatch::Role::Worker) {
+    readings.emplace(
+        kIdleUnknown,
+        record_->parts.role() == PartsWatch::Role::Head
+            ? "the load of a part on another host is not known. Run `fettle doctor` there"
+            : "it has parts that this host does not see");
+  }
   if (const ActivityReport usual = usual_report(); usual.limit) {
     readings[kSpinLimit] = to_string(usual.limit->length) +
                            (usual.signs.empty() ? "" : ", because " + signs_in_words(usual));
   }
+}
+
+/// A stopped worker's own host confirms the fault, so that the part is named.
+void NodeActivity::add_part_report(Sample& sample) const {
+  const bool is_readable = last().is_whole && (last().is_engine || seen_busy_) && !is_stopped();
+  if (record_->parts.role() == PartsWatch::Role::Worker && is_readable)
+    sample.host.part.signs = life_.worker.signs(life_.usage);
 }
 
 void NodeActivity::enter_in_record(const Sample& sample) const {
@@ -170,7 +184,7 @@ void NodeActivity::enter_in_record(const Sample& sample) const {
   activity.prepares = reading_in<bool>(sample.readings, kPreparing) == true;
   activity.is_stuck = life_.report.is == Activity::Stopped || life_.hang != Hang::None;
   activity.idle_for = gpu_rests() ? life_.usage.idle_for() : Duration{0};
-  activity.may_be_proxy = sample.readings.contains(kIdleUnknown);
+  activity.may_be_proxy = sample.readings.contains(kIdleUnknown) || !knows_all_parts();
   activity.queue_stalls =
       reading_in<bool>(sample.readings, kQueueStalls).value_or(activity.queue_stalls);
   record_->counters.steps.host(sees_engine(), life_.wait.prepared + life_.wait.without_cpu);

@@ -147,12 +147,12 @@ std::optional<AppliedLimit> NodeActivity::rest_limit() const {
                         may_wait ? longer : std::min(least, std::max(longer, idle.length))};
   }
   const bool is_silent = health().fails_since != kNever && health().is_silent;
-  if (last().gpu != GpuUse::Unknown || !is_silent) return std::nullopt;
+  if (gpu() != GpuUse::Unknown || !is_silent) return std::nullopt;
   return AppliedLimit{HangLimit::Computing, longer};
 }
 
 HangLimit NodeActivity::busy_row() const {
-  const GpuUse gpu = last().gpu;
+  const GpuUse gpu = life_.usage.gpu();
   if (gpu == GpuUse::Unknown || (gpu == GpuUse::Idle && !life_.usage.cpu_rests()))
     return HangLimit::Computing;
   if (gpu == GpuUse::PartlyBusy && !last().gpu_neighbour) return HangLimit::Computing;

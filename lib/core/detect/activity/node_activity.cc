@@ -14,6 +14,8 @@ void NodeActivity::watch(const Watch& watch) {
   std::ranges::transform(watch.parts, std::back_inserter(units), &PartSpec::unit);
   if (units != units_) *this = NodeActivity(*record_);
   units_ = std::move(units);
+  spans_hosts_ = std::ranges::any_of(
+      watch.parts, [&](const PartSpec& part) { return part.host != watch.parts.front().host; });
   settings_ = watch.hangs;
   counter_options_.reset();
   const Texts queues_before = std::exchange(queues_, {});
@@ -44,7 +46,12 @@ void NodeActivity::probed(const Question& question, const Sample& sample, Outcom
 ActivityNeeds NodeActivity::read(Sample& sample) {
   if (sample.host.life != 0 && sample.host.life != life_.id) begin_life(sample.host.life);
   owns_port_ |= sample.host.start.sight == Sight::Port;
+  const auto head = sample.host.part.lives.find(units_.empty() ? "" : units_.front());
+  const std::uint64_t head_life = head == sample.host.part.lives.end() ? 0 : head->second;
+  record_->parts.follow(sample.at, head_life, life_.progress_at);
   for (ProcessSample& one : std::exchange(sample.processes, {})) take(std::move(one));
+  record_->parts.follow(sample.at, head_life, life_.progress_at);
+  sample.host.part.served_with = record_->parts.served_with();
   if (seen_busy_) sample.host.start.sight = std::max(sample.host.start.sight, Sight::Engine);
   if (sample.outcome != Outcome::Pass || sample.at - last().at > UsageMeter::kGapMax) {
     life_.report = {};
@@ -56,6 +63,7 @@ ActivityNeeds NodeActivity::read(Sample& sample) {
   decide();
   update_report();
   add_readings(sample);
+  add_part_report(sample);
   life_.start.describe(life_.usage, life_.served_at != kNever, sample);
   std::optional<Time> gpu_error_since;
   if (life_.hang != Hang::None || queue_is_overdue()) {
@@ -68,7 +76,8 @@ ActivityNeeds NodeActivity::read(Sample& sample) {
   const bool is_due = is_timed() && !hangs_by_counters() && time_left() <= Duration{0};
   const bool waits = stands() || health().fails_since != kNever || last().work_reported ||
                      life_.work.since() < last().at;
-  return {.canary = life_.work.take_canary_request(),
+  const bool has_new_worker = record_->parts.take_canary_request(sample.at);
+  return {.canary = life_.work.take_canary_request() || has_new_worker,
           .counters = is_due && time_left() > -UsageMeter::kSampleLag,
           .details = waits || life_.hang == Hang::AtRest || life_.work.is_suspect(),
           .gpu_error_since = gpu_error_since};
@@ -89,14 +98,24 @@ void NodeActivity::take(ProcessSample sample) {
   life_.has_rested |= before.port_open && life_.usage.idle_for() >= WaitingWork::kSuspectAfter;
   if (judges_work()) add_users_work(sample);
   follow_progress(sample);
+  RemoteActivity remote = record_->parts.activity(sample.at);
+  sample.gpu_neighbour |= remote.signs.contains(ActivitySign::GpuNeighbour);
+  if (remote.signs.contains(ActivitySign::CpuNeighbour))
+    sample.core_wait = std::max(sample.core_wait, UsageMeter::kCrowdedFrom);
   take_usage(sample);
+  life_.usage.add_remote(std::move(remote));
   follow_host(sample, before);
   const bool is_engine =
       ((sample.is_engine || seen_busy_) && sample.port_open) || sample.stopped_cpu;
-  life_.work.take(sample, rests_for(), is_engine);
+  // The workers' rest is reported late, so the head's own calls for the canary.
+  const Duration rests_here = spans_hosts_ ? life_.usage.idle_here_for() : Duration{0};
+  // Users may have entered at a worker's host.
+  sample.requests_run |= spans_hosts_ && stands() && counters().has_certain_work();
+  life_.work.take(sample, std::max(rests_for(), rests_here), is_engine);
   follow_wait(sample.at - before.at);
   life_.start.take(life_.usage, before);
   decide();
+  life_.worker.take(life_.usage, life_.state == Activity::Preparing);
 }
 
 /// Without counters, nothing but the waiting requests and jobs shows that the node has work.
@@ -127,8 +146,8 @@ void NodeActivity::follow_host(const ProcessSample& sample, const ProcessSample&
       life_.usage.cores() >= UsageMeter::kBusyCores && (life_.has_rested || sample.requests_run);
   seen_busy_ |= before.port_open && (computes || is_own_load(sample.gpu));
   if (sample.gpu_neighbour) gpu_doubts_[GpuNeighbour] = sample.at;
-  if (sample.gpu == GpuUse::Unattributed) gpu_doubts_[GpuUnattributed] = sample.at;
-  if (sample.gpu == GpuUse::Busy) gpu_doubts_.erase(GpuUnattributed);
+  if (gpu() == GpuUse::Unattributed) gpu_doubts_[GpuUnattributed] = sample.at;
+  if (gpu() == GpuUse::Busy) gpu_doubts_.erase(GpuUnattributed);
 }
 
 void NodeActivity::follow_progress(const ProcessSample& sample) {
@@ -136,6 +155,10 @@ void NodeActivity::follow_progress(const ProcessSample& sample) {
   constexpr Duration kRecoveredAfter = std::chrono::minutes(10);
   if (sample.port_open) life_.opened_at = std::min(life_.opened_at, sample.at);
   if (sample.served_at > life_.opened_at) life_.served_at = std::min(life_.served_at, sample.at);
+  // A worker's host that sends no canary goes by the cluster's verdict.
+  if (record_->parts.role() == PartsWatch::Role::Worker && !is_observer_ && sample.port_open &&
+      !sample.may_start)
+    life_.served_at = std::min(life_.served_at, sample.at);
   // One model's responses do not speak for another model whose counters stand.
   const Time responded = stands() ? Time{} : std::max(sample.served_at, sample.canary_responded);
   const Time progress = std::max(counters().moved_after(), responded);
@@ -195,12 +218,12 @@ AppliedLimit NodeActivity::counters_limit() const {
 }
 
 bool NodeActivity::sees_engine() const {
-  return last().is_whole && (last().is_engine || seen_busy_);
+  return last().is_whole && knows_all_parts() && (last().is_engine || seen_busy_);
 }
 
 /// The same, or the operator takes them for the server, although they may be a proxy.
 bool NodeActivity::sees_server() const {
-  return sees_engine() || (judges_work() && last().is_whole && owns_port_);
+  return sees_engine() || (judges_work() && last().is_whole && knows_all_parts() && owns_port_);
 }
 
 /// A server that Fettle does not know may never take the canary's request.

@@ -22,6 +22,9 @@
 //   QueueStands    Preparing, Computing, Spinning   its queue stands for the operator's
 //   `hang_after`
 //
+// Of a node with parts, the head's host adds the activity that the workers' hosts report. Those
+// confirm no hang but that of a stopped process.
+//
 // The watched processes may be a wrapper or a proxy, which is idle while the engine works. So they
 // confirm a hang only if they are known as an engine, were seen busy, or one of them is stopped.
 // With `judge_by_work` or a `queue` it is enough that they own the port, but then they get the
@@ -42,6 +45,7 @@
 #include "core/detect/activity/start_activity.h"
 #include "core/detect/activity/usage_meter.h"
 #include "core/detect/activity/waiting_work.h"
+#include "core/detect/activity/worker_signs.h"
 #include "core/detect/record/work_record.h"
 #include "core/model/sample.h"
 
@@ -92,6 +96,7 @@ class NodeActivity {
     WaitingWork work;
     JobQueue queue;
     StartActivity start;
+    WorkerSigns worker;
     Time opened_at = kNever;       // its port
     Time served_at = kNever;       // its first request, which ends the start
     Time progress_at;              // its newest progress came after this
@@ -139,6 +144,7 @@ class NodeActivity {
   void update_report();
   void enter_in_record(const Sample& sample) const;
   void add_readings(Sample& sample) const;
+  void add_part_report(Sample& sample) const;
   void add_hang(Sample& sample) const;
   [[nodiscard]] bool matters() const;
   [[nodiscard]] std::optional<AppliedLimit> limit() const;
@@ -146,13 +152,17 @@ class NodeActivity {
   [[nodiscard]] ActivityReport usual_report() const;
 
   [[nodiscard]] const ProcessSample& last() const { return life_.usage.last(); }
+  [[nodiscard]] GpuUse gpu() const { return life_.usage.gpu(); }
   [[nodiscard]] bool gpu_rests() const { return life_.usage.gpu_rests(); }
   [[nodiscard]] const ProbeRecord::HealthPath& health() const { return record_->probes.health; }
   /// Empty if no probe of them has a part in the verdict.
   [[nodiscard]] const CounterRecord& counters() const;
   [[nodiscard]] AppliedLimit counters_limit() const;
   [[nodiscard]] bool judges_work() const { return settings_.judges_work || !queues_.empty(); }
-  /// The host sees all of the node's processes, and the engine computes in them.
+  [[nodiscard]] bool knows_all_parts() const {
+    return !spans_hosts_ || record_->parts.is_complete();
+  }
+  /// The host knows all of the node's processes, and the engine computes in them.
   [[nodiscard]] bool sees_engine() const;
   [[nodiscard]] bool sees_server() const;
   [[nodiscard]] bool has_canary() const;
@@ -162,6 +172,7 @@ class NodeActivity {
   std::optional<Options> counter_options_;  // of the probe that reads the counters
   bool is_observer_ = false;                // so it would read them, if there were any
   std::vector<std::string> units_;
+  bool spans_hosts_ = false;
   Texts queues_;  // by probe: the reading that its `queue` names
   Life life_;
 

@@ -52,6 +52,21 @@ void UsageMeter::take(const ProcessSample& sample, bool is_hung, double idle_cor
   last_ = sample;
 }
 
+void UsageMeter::add_remote(RemoteActivity remote) {
+  using enum ActivitySign;
+  remote_ = std::move(remote);
+  for (const ActivitySign sign : {MemoryGrew, DataMoved, Compiler}) {
+    if (remote_.signs.contains(sign)) earned_[sign] = std::max(earned_[sign], kSampleLag);
+  }
+}
+
+GpuUse UsageMeter::gpu() const {
+  GpuUseSum sum;
+  sum.add(last_.gpu);
+  sum.add(remote_.gpu);
+  return sum.total();
+}
+
 void UsageMeter::follow_cpu(const ProcessSample& sample, bool follows, bool is_hung) {
   // On a crowded host a busy thread may get little CPU. It is runnable in so many samples in a row.
   // A thread that polls is often runnable too, but not for as long.

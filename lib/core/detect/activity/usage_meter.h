@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 
+#include "core/detect/record/other_parts.h"
 #include "core/model/activity.h"
 #include "core/model/process_sample.h"
 
@@ -28,6 +29,8 @@ class UsageMeter {
   /// each, and is asked several times a second while it is suspected.
   static constexpr Duration kFrontCpu = std::chrono::seconds(1);
   static constexpr double kBusyCores = 0.5;
+  /// Processes that wait for a CPU for this share of the time are on a crowded host.
+  static constexpr double kCrowdedFrom = 0.5;
   /// Samples further apart than this show nothing of the time between them.
   static constexpr Duration kGapMax = std::chrono::seconds(10);
   /// A sample shows the second before it, and NVML a little more.
@@ -36,6 +39,8 @@ class UsageMeter {
   /// `is_hung`: the node is probed more often then, which must not make it look busy.
   /// `idle_cores`: so much more CPU is idle too (IdleFloor).
   void take(const ProcessSample& sample, bool is_hung, double idle_cores = 0);
+  /// After take(). From then on the node is as active as its most active part.
+  void add_remote(RemoteActivity remote);
   /// The node has made progress at some time after `after`, so the signs until now belong to work
   /// that is done. Only a compiler's first burst after that time still counts.
   void progressed(Time after);
@@ -46,11 +51,15 @@ class UsageMeter {
   /// The time between the last two samples, less the waits for a CPU.
   [[nodiscard]] Duration had_cpu_for() const { return had_cpu_for_; }
   /// For how long the processes have used almost no CPU, and no disk or GPU that can be read.
-  [[nodiscard]] Duration idle_for() const { return last_.at - std::max(rests_since_, gpu_used_); }
-  [[nodiscard]] bool cpu_rests() const { return last_.at - rests_since_ >= kIdleFor; }
-  [[nodiscard]] bool gpu_rests() const {
-    return last_.gpu == GpuUse::Idle || last_.gpu == GpuUse::NoGpu;
+  [[nodiscard]] Duration idle_for() const { return std::min(idle_here_for(), remote_.idle_for); }
+  [[nodiscard]] Duration idle_here_for() const {
+    return last_.at - std::max(rests_since_, gpu_used_);
   }
+  [[nodiscard]] bool cpu_rests() const {
+    return last_.at - rests_since_ >= kIdleFor && !remote_.signs.contains(ActivitySign::CpuWorks);
+  }
+  [[nodiscard]] GpuUse gpu() const;
+  [[nodiscard]] bool gpu_rests() const { return gpu() == GpuUse::Idle || gpu() == GpuUse::NoGpu; }
   /// They have used CPU at more than the idle rate since then, however long they rested before.
   [[nodiscard]] bool works_slowly_since(Time since) const;
   /// Since when a stopped process has not run; kNever: none is stopped.
@@ -80,6 +89,7 @@ class UsageMeter {
   void earn(ActivitySign sign, std::uint64_t bytes, Time now);
 
   ProcessSample last_;
+  RemoteActivity remote_;
   std::deque<Used> used_;  // since rests_since_, and for about kIdleFor at most
   Time rests_since_, gpu_used_;
   Time stopped_since_ = kNever;

@@ -10,6 +10,7 @@ void WorkRecord::watch(const Watch& watch) {
   };
   const auto has = [&](const auto& is_so) { return std::ranges::any_of(watch.probes, is_so); };
   elsewhere.hear(watch.elsewhere);
+  parts.hear(watch.other_parts);
   std::erase_if(probes.failing, is_gone);
   std::erase_if(probes.blocked, is_gone);
   if (is_gone(probes.health.probe)) probes.health.fails_since = kNever;

@@ -8,6 +8,7 @@
 //   activity    what its processes do                             NodeActivity
 //   balancer    the requests of this host's load balancer         JudgedNode, ServiceRecord
 //   elsewhere   the requests of other hosts' load balancers       Signals, from the watch
+//   parts       what its workers on other hosts do                NodeActivity, from the watch
 //   ledger      its canaries, and the requests given up there     ServiceRecord
 //
 // A request is entered only at the host of the load balancer that took it, so it counts once.
@@ -18,6 +19,7 @@
 #include "core/detect/record/counter_record.h"
 #include "core/detect/record/node_conditions.h"
 #include "core/detect/record/other_balancers.h"
+#include "core/detect/record/other_parts.h"
 #include "core/detect/record/probe_record.h"
 #include "core/detect/record/progress.h"
 #include "core/detect/record/request_ledger.h"
@@ -100,6 +102,7 @@ struct WorkRecord {
   ProcessActivity activity;
   BalancerRecord balancer{counters};
   OtherBalancers elsewhere;
+  OtherParts parts;
   RequestLedger ledger;
   Time bypassed_until;  // users reach the node without a load balancer
 };

@@ -39,7 +39,8 @@ bool serves_soon(const State& state, const std::string& name) {
   if (node.intended_stop) return (!node.halted && !node.stop) || node.start.ordered;
   if (planned_work_at(state, name).value != 0 || is_restarting_in_place(state, name)) return true;
   if (kept_out_by_person(node)) return false;
-  if (!is_unfit(node) || may_be_loading(state, node)) return true;
+  if (!is_unfit(node) || may_be_loading(state, node) || node.start.settles_at > state.now)
+    return true;
   const NextAct::What next = next_act(state, name).what;
   return next != NextAct::What::Nothing && next != NextAct::What::Operator;
 }

@@ -8,6 +8,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
+#include "core/health/part_reports.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -18,6 +19,7 @@
 #include "core/repair/next/start_steps.h"
 #include "core/repair/next/without_leader.h"
 #include "core/repair/node_version.h"
+#include "core/repair/parts.h"
 #include "core/repair/refusals.h"
 #include "core/repair/restarts.h"
 #include "core/repair/weigh.h"
@@ -231,6 +233,9 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
     return none(
         "Fettle may not restart it: `allow` on its host does not list it. Restart it by hand.",
         "allow");
+  if (const PartSpec* part = lost_part(state, *spec)) {
+    return none("Fettle restarts all parts once " + part->host + " is back. Check that host.");
+  }
   return none("Fettle cannot restart it: it does not reach fettled on its host. Check that host.",
               "host");
 }
@@ -268,6 +273,9 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
       why_not || service.observes
           ? "It counts as hung by " + time + ", unless it makes progress. Then restart it by hand."
           : "Fettle restarts it by " + time + ", unless it makes progress.";
+  if (const PartSpec* part = lost_part(state, *spec_of(state, name)))
+    text = "It counts as hung by " + time + ". Fettle restarts all parts once " + part->host +
+           " is back.";
   if (is_working(state, service, node) && count_finding(node, kProcess, &Findings::preparing) > 0)
     text = "It is compiling or loading. " + text;
   return {What::Wait, at, std::move(text), patience.key, !why_not && !service.observes};
@@ -319,6 +327,9 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     case Rule::Busy:
       if (hold.until == start_outlasts_until(state, node))
         return of_long_start(state, node, hold.until);
+      if (const auto parts = supervisors_hold(state, name); parts && parts->until == hold.until)
+        return of_idle_start(state, node, hold.until)
+            .value_or(NextAct{What::Repair, hold.until, then + ", unless it recovers."});
       return {What::Repair, hold.until, then + ", unless it makes progress.",
               patience_with(state, *find_service(state.spec, node.service), node).key};
     case Rule::LastAnswers:

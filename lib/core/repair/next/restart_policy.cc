@@ -4,6 +4,7 @@
 
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
+#include "core/health/part_reports.h"
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/health/starts.h"
@@ -12,6 +13,7 @@
 #include "core/repair/next/runner_repair.h"
 #include "core/repair/next/start_steps.h"
 #include "core/repair/own_playbooks.h"
+#include "core/repair/parts.h"
 #include "core/repair/restarts.h"
 #include "core/repair/run_history.h"
 
@@ -141,7 +143,9 @@ std::optional<NoRestart> why_no_own_restart(const State& state, const std::strin
   const bool never_loads = restarts_in_vain(state.incidents.at(node.incident.value())) > 0 &&
                            node.cause_of.from == From::Each &&
                            is_bad(answer_to(node, node.cause_of).verdict);
-  if (down && may_be_loading(state, node) && !never_loads && !node.start.hangs)
+  const bool part_failed =
+      failed_part(state, *spec_of(state, name)) != nullptr;  // supervisors_hold()
+  if (down && may_be_loading(state, node) && !never_loads && !node.start.hangs && !part_failed)
     return NoRestart::MayBeLoading;
   if (why_no_restart(state, name)) return NoRestart::NotPossible;
   if (!can_restart(state, name)) return NoRestart::TurnedOff;
@@ -173,7 +177,7 @@ std::vector<Hold> own_restart_holds(const State& state, const std::string& name)
   const NodeState& node = state.nodes.at(name);
   std::vector<Hold> holds;
   if (state.level < kGateNoDeadEnd || node.halted) return holds;
-  for (auto hold : {pause_hold(state, name), start_hold(state, name),
+  for (auto hold : {pause_hold(state, name), start_hold(state, name), supervisors_hold(state, name),
                     back_off_hold(state, state.incidents.at(node.incident.value()))}) {
     if (hold) holds.push_back(*std::move(hold));
   }

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "core/health/hangs.h"
 #include "core/health/liveness.h"
+#include "core/health/part_reports.h"
 #include "core/health/starts.h"
 #include "core/model/unit_name.h"
 #include "core/repair/maintenance.h"
@@ -178,7 +179,7 @@ Time time_is_over_at(const State& state, const OperatorStop& stop) {
 bool is_stop_in_reach(const State& state, const std::string& name) {
   if (!state.nodes.at(name).stop) return false;
   const NodeSpec* spec = spec_of(state, name);
-  return spec != nullptr && is_live(state, spec->host);
+  return spec != nullptr && is_live(state, spec->host) && lost_part(state, *spec) == nullptr;
 }
 
 void stop_after_boot(Applying& ap, const std::string& name) {
