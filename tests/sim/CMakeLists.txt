@@ -117,6 +117,9 @@ endif()
 add_test(NAME sim_fleets COMMAND fettle-sim-plain --output json --profile fleets --seeds 50)
 set_tests_properties(sim_fleets PROPERTIES LABELS sim TIMEOUT 900 COST 100)
 fettle_sim_test(sim_fleets_more --profile fleets --seeds ${seeds})
+add_test(NAME sim_parts COMMAND fettle-sim-plain --output json --profile parts --seeds 20)
+set_tests_properties(sim_parts PROPERTIES LABELS sim TIMEOUT 900)
+fettle_sim_test(sim_parts_more --profile parts --seeds ${seeds})
 
 # Playbooks that stop nodes. The same checks must find that level 5 stops nodes during a freeze.
 add_test(NAME sim_triggers COMMAND fettle-sim-plain --output json --profile triggers --seeds 20)

@@ -45,12 +45,13 @@ struct Options {
 constexpr const char* kNoise = "noise";        // its worlds are of another kind
 constexpr const char* kTraffic = "traffic";    // those worlds, under the cases of LLM traffic
 constexpr const char* kFleets = "fleets";      // drawn fleets behind one to three gateways
+constexpr const char* kParts = "parts";        // such a fleet of one node in two parts
 constexpr const char* kTriggers = "triggers";  // playbooks that stop nodes, with one member
 
 bool is_fleet(const Options& order) { return order.profile == kNoise || order.profile == kTraffic; }
 
 std::vector<std::size_t> sizes(const Options& order, std::uint64_t seed) {
-  if (order.profile == kFleets || order.profile == kTriggers) return {1};
+  if (order.profile == kFleets || order.profile == kParts || order.profile == kTriggers) return {1};
   if (is_fleet(order)) return {3};
   if (order.members == "3") return {3};
   if (order.members == "5") return {5};
@@ -65,7 +66,8 @@ std::string profile_of(const Options& order, std::uint64_t seed) {
 
 Outcome run_seed(const Options& order, std::uint64_t seed, std::size_t members,
                  fleets::Score& score) {
-  if (order.profile == kFleets) return fleets::run_seed(seed, order.trace, score);
+  if (order.profile == kFleets || order.profile == kParts)
+    return fleets::run_seed(seed, order.profile == kParts, order.trace, score);
   if (order.profile == kTriggers) return triggers::run_seed(seed, order.level, order.trace);
   if (is_fleet(order)) return noise::Fleet(seed, order.noise).run();
   return World(seed, members, profile_of(order, seed), order.trace).run();
@@ -348,9 +350,10 @@ int run(int argc, char** argv) {
   app.add_option("--members", order.members, "3, 5 or both")
       ->check(CLI::IsMember({"3", "5", "both"}));
   std::vector<std::string> profiles = profile_names();
-  profiles.insert(profiles.end(), {"all", kNoise, kTraffic, kFleets, kTriggers});
-  app.add_option("--profile", order.profile,
-                 "what to hunt for; all: each in turn, but for noise, traffic, fleets and triggers")
+  profiles.insert(profiles.end(), {"all", kNoise, kTraffic, kFleets, kParts, kTriggers});
+  app.add_option(
+         "--profile", order.profile,
+         "what to hunt for; all: each in turn, but for noise, traffic, fleets, parts and triggers")
       ->check(CLI::IsMember(profiles));
   app.add_option("--mutant", order.mutant, "switch on a planted defect; ends when it is found");
   app.add_option("--jobs", order.jobs, "worker processes")->check(CLI::Range(1, 256));
@@ -407,7 +410,7 @@ int run(int argc, char** argv) {
   if (order.profile == kTraffic) return run_traffic(order) ? 0 : 1;
   if (order.profile == kFleets) return run_fleets(order) ? 0 : 1;
   const Total total = Run(order).all();
-  const bool held = holds(order, total);
+  const bool held = order.profile == kParts ? total.failed == 0 : holds(order, total);
   print(order, total);
   return held ? 0 : 1;
 }

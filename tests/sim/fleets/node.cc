@@ -55,13 +55,15 @@ class Node::Port final : public gateway::ServerPort {
   Link link_;
 };
 
-Node::Node(Play& play, std::size_t index)
+Node::Node(Play& play, std::size_t index, Node* head)
     : play_(play),
       scenario_(play.scenario),
-      machine_(play.scenario.machines.at(index)),
+      machine_(play.scenario.machines.at(head == nullptr ? index : 0)),
       index_(index),
       name_(node_name(index)),
-      rng_(play.scenario.seed * kNodesMax + index) {
+      rng_(play.scenario.seed * kNodesMax + index),
+      head_(head) {
+  if (scenario_.parts && head == nullptr) worker_ = std::make_unique<Node>(play, index + 1, this);
   if (scenario_.is_ollama() && !scenario_.starts_cold) model_ = 0;
   follow_busy_spells();
 }
@@ -240,10 +242,12 @@ void Node::after(Instant delay, std::function<void()> task) {
 void Node::strike() {
   const Fault fault = scenario_.fault;
   if (process_ != Process::Serving) return;
+  if (worker_ && !is_faulty_part()) return strike_worker();
   play_.note(name_, std::string("FAULT: ") + kFaultNames.at(static_cast<std::size_t>(fault)));
   has_had_fault_ = true;
   if (fault == Fault::SpinningStart) earlier_starts_ = starts_;
   struck_at_ = play_.clock.now();
+  if (scenario_.loses_power()) return lose_power();
   if (scenario_.crashes()) return kill();
   if (fault == Fault::Restart) return restart();
   if (fault == Fault::RunnerDeath || fault == Fault::FatalCrash) {
@@ -263,7 +267,7 @@ void Node::strike() {
     const Connection& open = *one.second;
     return open.request != nullptr && open.request->picture_bytes > 0 && !open.has_head;
   });
-  if (scenario_.returns != Return::ByItself) return;
+  if (scenario_.returns != Return::ByItself || scenario_.parts) return;
   after(scenario_.returns_after, [this] { return_by_itself(); });
 }
 
@@ -315,11 +319,12 @@ void Node::exit() {
   flush();
   for (const auto& task : std::exchange(web_tasks_, {})) task(false);
   for (const Responded& responded : std::exchange(after_step_, {})) responded(0);
+  if (scenario_.parts) part_has_ended();
 }
 
 bool Node::is_sound() const {
   return process_ == Process::Serving && fault_ == Fault::None && !has_job_ &&
-         play_.clock.now() >= sound_from_;
+         !(worker_ && worker_->has_job_) && play_.clock.now() >= sound_from_;
 }
 
 bool Node::compiled_lately() const {

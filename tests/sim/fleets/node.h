@@ -1,5 +1,6 @@
 // Node: one inference server: its web server and faults (node.cc), its engine (node_engine.cc),
-// its systemd unit (node_unit.cc), and its host (node_host.cc). Proxies and canaries reach it by
+// its systemd unit (node_unit.cc), its host (node_host.cc), and its worker, if it has two parts
+// (node_parts.cc). That is a Node too, which gets no requests. Proxies and canaries reach it by
 // the gateway's own ports.
 //
 // Each step of the engine writes one token of every running response and reads a chunk of the new
@@ -29,7 +30,8 @@ class Node {
   /// Gets a status, or 0 if the process has ended first.
   using Responded = std::function<void(std::uint16_t status)>;
 
-  Node(Play& play, std::size_t index);
+  /// `head`: of which it is the worker.
+  Node(Play& play, std::size_t index, Node* head = nullptr);
 
   // For proxies and probes.
   /// `request`: null for a GET of the health path. `fresh`: on a new connection.
@@ -66,6 +68,16 @@ class Node {
   void restart();
   void kill();
   void reset_failed() { recent_starts_.clear(); }
+  /// And these its `stop` and `start`.
+  void stop();
+  void start_on_order();
+  /// Null unless the node has two parts.
+  [[nodiscard]] Node* worker() const { return worker_.get(); }
+  [[nodiscard]] bool is_stopped() const { return stays_stopped_ && !has_job_; }
+  [[nodiscard]] bool is_off() const { return is_off_; }
+  [[nodiscard]] std::uint64_t boots() const { return boots_; }
+  /// Its processes touch new memory.
+  [[nodiscard]] bool allocates() const;
   /// Begins the scenario's fault.
   void strike();
   /// Called when its unit starts, is told to stop, or has ended.
@@ -174,6 +186,26 @@ class Node {
   void load_or_fail();
   void serve_after(Instant takes);
 
+  // node_parts.cc
+  void strike_worker();
+  void lose_power();
+  void meet_worker();
+  void part_has_ended();
+  /// The worker that computes for this head; else null.
+  [[nodiscard]] Node* peer() const { return has_met_ && !has_lost_peer_ ? worker_.get() : nullptr; }
+  /// The head for which this worker computes; else the node itself.
+  [[nodiscard]] const Node& engine() const {
+    return head_ != nullptr && has_met_ && !has_lost_peer_ ? *head_ : *this;
+  }
+  void lose_worker();
+  /// The engine stands, because the other part does or is gone.
+  void wait_for_peer();
+  /// The head of llama.cpp leaves all computing to its worker.
+  [[nodiscard]] bool only_relays() const { return worker_ && !scenario_.is_vllm(); }
+  [[nodiscard]] bool is_faulty_part() const {
+    return !scenario_.parts || scenario_.parts->worker_fails == (head_ != nullptr);
+  }
+
   // node_host.cc
   [[nodiscard]] double cpu_slowdown() const;
   void follow_busy_spells();
@@ -211,6 +243,15 @@ class Node {
   std::string name_;
   Rng rng_;
 
+  Node* head_;
+  std::unique_ptr<Node> worker_;
+  bool has_met_ = true;          // this process has met one of the other part
+  bool has_lost_peer_ = false;   // and that one has ended
+  bool aborts_at_work_ = false;  // its connection to the worker is closed
+  bool stays_stopped_ = false;
+  bool is_off_ = false;  // its host
+  std::uint64_t boots_ = 1;
+
   Process process_ = Process::Serving;
   std::uint64_t life_ = 0;
   Instant started_at_ = -minutes(60);
@@ -221,6 +262,7 @@ class Node {
   bool has_job_ = false;                 // an order to restart it is under way
   bool awaited_ = false;                 // its supervisor is about to start it
   bool start_works_ = false;
+  bool start_has_hung_ = false;
   Fault fault_ = Fault::None;
   bool has_had_fault_ = false;
   Instant struck_at_{0};

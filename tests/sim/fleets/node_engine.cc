@@ -79,6 +79,9 @@ std::optional<int> Node::model() const {
 }
 
 void Node::set_busy(bool busy) {
+  if (Node* worker = peer(); worker != nullptr && !worker->stands())
+    worker->set_busy(busy && !(only_relays() && stands()));
+  if (only_relays() && !(stands() && is_faulty_part())) busy = false;
   busy_for_ = busy_for();
   busy_since_ = busy ? std::optional(play_.clock.now()) : std::nullopt;
   update_meters();
@@ -179,6 +182,7 @@ void Node::halt() {
 }
 
 void Node::begin_round() {
+  if (aborts_at_work_ && !waiting_.empty()) return after(kHop, [this] { kill(); });
   // An idle engine hangs in its next step, for which a request has taken a slot.
   if (stands() && running_.empty() && (scenario_.slots == Slots::AtOnce || scenario_.is_ollama()))
     admit();

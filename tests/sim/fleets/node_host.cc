@@ -39,7 +39,8 @@ void Node::update_meters() {
   const Instant now = play_.clock.now();
   const bool loads =
       reads_disk() || (start_works() && !downloads_ && scenario_.fault != Fault::SlowStart);
-  const bool logs = has_process() && !is_frozen() && fault_ != Fault::HungStart;
+  const bool logs =
+      has_process() && !is_frozen() && engine().fault_ != Fault::HungStart && has_met_;
   const double share = 1 / (in_round_ ? round_cpu_slowdown_ : cpu_slowdown());
   meters_.cpu.set_rate(now, busy_since_ ? share : 0);
   meters_.core_wait.set_rate(now, busy_since_ ? 1 - share : 0);
@@ -51,7 +52,8 @@ void Node::update_meters() {
 
 HostSigns Node::host_signs() const {
   const Instant now = play_.clock.now();
-  const double memory = kBareProcessBytes + meters_.loaded.at(now) + compiler_bytes() +
+  const double memory = kBareProcessBytes + meters_.loaded.at(now) +
+                        (worker_ ? 0 : engine().compiler_bytes()) +
                         (kClientBytes * static_cast<double>(running_.size() + waiting_.size()));
   const double logged = std::floor(meters_.log_lines.at(now)) * kLogLineBytes;
   return {.cpu = from_seconds(meters_.cpu.at(now)),
@@ -77,11 +79,13 @@ double Node::compiler_bytes() const {
 bool Node::loads_gpu() const {
   if (stands() || fault_ == Fault::SpinningStart)
     return scenario_.spins && !scenario_.spins_without_gpu;
-  return !compiles_ && (in_round_ || play_.clock.now() < used_at_ + kGpuLoadPeriod);
+  const Node& node = engine();
+  if (node.stands()) return busy_since_ && !scenario_.spins_without_gpu;
+  return !node.compiles_ && (node.in_round_ || play_.clock.now() < node.used_at_ + kGpuLoadPeriod);
 }
 
 core::GpuUse Node::gpu_use() const {
-  if (!scenario_.has_gpu() || !has_process()) return core::GpuUse::NoGpu;
+  if (!scenario_.has_gpu() || !has_process() || only_relays()) return core::GpuUse::NoGpu;
   if (scenario_.host == HostKind::UnreadableLoad) return core::GpuUse::Unknown;
   if (!loads_gpu()) return core::GpuUse::Idle;
   return scenario_.hides_gpu_owner() ? core::GpuUse::Unattributed : core::GpuUse::Busy;

@@ -27,6 +27,12 @@ core::UnitFacts Node::unit_facts() const {
                         .enabled = true,
                         .restarts = supervised_starts_};
   if (has_process()) return facts;
+  if (is_stopped()) {
+    facts.active = "inactive";
+    facts.forgotten = started_at_ < struck_at_ && boots_ > 1;
+    facts.told_to_stop = !facts.forgotten;
+    return facts;
+  }
   facts.active = awaited_ ? "activating" : "failed";
   facts.result = "exit-code";
   facts.end = "exit code 1";
@@ -36,7 +42,8 @@ core::UnitFacts Node::unit_facts() const {
 core::RunFacts Node::run_facts() const {
   using Is = core::RunFacts::Is;
   const Is with_job = has_process() ? Is::Stopped : Is::Queued;
-  const Is without_job = has_process() ? Is::Running : Is::Ended;
+  const Is stopped = unit_facts().forgotten ? Is::Unknown : Is::Stopped;
+  const Is without_job = has_process() ? Is::Running : is_stopped() ? stopped : Is::Ended;
   return {.is = has_job_ ? with_job : without_job,
           .name = name_,
           .start = std::to_string(starts_),
@@ -50,8 +57,23 @@ void Node::restart() {
   after(stands() && scenario_.ignores_stop ? kStopTimeout : kStopTakes, [this] { kill(); });
 }
 
+void Node::stop() {
+  stays_stopped_ = true;
+  restart();
+}
+
+void Node::start_on_order() {
+  stays_stopped_ = false;
+  has_job_ = true;
+  start();
+}
+
 void Node::kill() {
   exit();
+  if (stays_stopped_) {
+    has_job_ = false;
+    return on_change();
+  }
   awaited_ = !has_job_ && scenario_.returns == Return::ByItself;
   on_change();
   if (!has_job_ && !awaited_) return;
@@ -72,7 +94,8 @@ void Node::start() {
     ++play_.starting;
     process_ = Process::Starting;
     started_at_ = now;
-    load_or_fail();
+    worker_ ? meet_worker() : load_or_fail();
+    update_meters();
   } else {
     play_.note(name_, "has reached its start limit");
   }
@@ -80,9 +103,11 @@ void Node::start() {
 }
 
 void Node::load_or_fail() {
-  const Fault fault = has_had_fault_ ? scenario_.fault : Fault::None;
+  const bool is_hit = has_had_fault_ && (is_faulty_part() || scenario_.fault == Fault::SlowStart);
+  const Fault fault = is_hit ? scenario_.fault : Fault::None;
   start_works_ = false;
-  if ((fault == Fault::HungStart || fault == Fault::SpinningStart) && starts() == 1) {
+  if ((fault == Fault::HungStart || fault == Fault::SpinningStart) &&
+      !std::exchange(start_has_hung_, true)) {
     fault_ = fault;
     return set_busy(fault == Fault::SpinningStart);
   }
@@ -93,6 +118,7 @@ void Node::load_or_fail() {
       (has_had_fault_ && scenario_.returns == Return::Never) ||
       (fault == Fault::FailingStarts && started_at_ < struck_at_ + scenario_.trouble_lasts);
   if (collides || is_broken) return after(scenario_.start_fails_after, [this] { kill(); });
+  if (head_ != nullptr) return serve_after(scenario_.parts->worker_is_ready);
   start_works_ = true;
   if (fault != Fault::LongDownload)
     return serve_after(fault == Fault::SlowStart ? scenario_.trouble_lasts : scenario_.start_takes);
@@ -107,7 +133,9 @@ void Node::load_or_fail() {
 void Node::serve_after(Instant takes) {
   set_busy(true);
   after(takes, [this] {
+    if (fault_ == Fault::HungStart) return;  // it has lost its worker
     play_.note(name_, "serves");
+    if (head_ == nullptr) play_.started_up_at = play_.clock.now();
     --play_.starting;
     process_ = Process::Serving;
     set_busy(false);

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -80,9 +81,10 @@ struct Play {
   bool tracing;
   bool behind_fettle = false;
   Clockwork clock;
-  std::vector<Fate> fates;   // by Request::id
-  Instant served_at{0};      // the newest whole response
-  std::size_t starting = 0;  // nodes
+  std::vector<Fate> fates;               // by Request::id
+  Instant served_at{0};                  // the newest whole response
+  std::optional<Instant> started_up_at;  // when a node's newest start came to serve
+  std::size_t starting = 0;              // nodes
   Tally tally;
   Counts counts;
   std::uint64_t hash = 0;

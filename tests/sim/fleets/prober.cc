@@ -21,10 +21,11 @@ Prober::Prober(Play& play, Nodes& nodes, std::size_t member,
     nodes_.push_back({.node = node.get(), .canary = std::make_unique<Canary>(play, *node, users)});
     nodes_.back().progress =
         std::make_unique<ProgressProbe>(play, *node, *nodes_.back().canary, users, sees_processes);
-    if (member != kNodesHost) continue;
-    nodes_.back().stops.heard(play.now(), node->run_facts());
-    node->on_change = [this, &node = *node] {
-      nodes_[node_index(node.name())].stops.heard(play_.now(), node.run_facts());
+    Node* const local = nodes_.back().local = member == kNodesHost ? node.get() : node->worker();
+    if (local == nullptr) continue;
+    nodes_.back().stops.heard(play.now(), local->run_facts());
+    local->on_change = [this, local, &node = *node] {
+      nodes_[node_index(node.name())].stops.heard(play_.now(), local->run_facts());
       times_.alarm(node.name(), {play_.now()});
       arm();
     };
@@ -69,7 +70,7 @@ void Prober::arm() {
   if (due >= armed_) return;
   armed_ = due;
   play_.clock.at(Play::instant_of(due), [this, due] {
-    if (armed_ != due) return;
+    if (armed_ != due || is_retired_) return;
     for (const auto& [target, late] : times_.begin({play_.now()}).begin) {
       Probe& probe = probes_[target->id];
       probe.began = play_.clock.now();
@@ -141,7 +142,7 @@ void Prober::ask_canary(const Target& target) {
 /// As probes/process.cc does it.
 void Prober::look_at_process(const Target& target) {
   using core::Outcome;
-  const Node& node = *probed(target).node;
+  const Node& node = *probed(target).local;
   const core::StopSign stop = probed(target).stops.sign(play_.now());
   if (!play_.scenario.sees_processes) {
     return finish(target, {.outcome = Outcome::Nothing, .host = {.stop = stop}});
@@ -149,17 +150,29 @@ void Prober::look_at_process(const Target& target) {
   core::Sample sample{.outcome = Outcome::Exited,
                       .host = {.text = "its process has ended", .remedy = core::Remedy::Restart}};
   if (node.has_process() && stop != core::StopSign::Stopped) sample = sample_process(target);
+  if (node.is_stopped() && node.unit_facts().forgotten) sample = {.outcome = Outcome::Nothing};
+  if (play_.scenario.parts) sample.host.part = part_report(probed(target), stop);
   sample.host.stop = stop;
-  sample.host.start.boot = 1;
-  sample.host.start.sight = core::Sight::Port;
+  sample.host.start.boot = node.boots();
+  sample.host.start.sight = &node == probed(target).node ? core::Sight::Port : core::Sight::Engine;
   sample.host.life = node.has_process() ? node.life() + 1 : 0;
   finish(target, std::move(sample));
+}
+
+core::PartReport Prober::part_report(const Probed& known, core::StopSign stop) {
+  const Node& part = *known.local;
+  const std::string unit = part.name() + ".service";
+  return {.head = known.local == known.node ? unit : "",
+          .lives = {{unit, part.has_process() ? part.life() + 1 : 0}},
+          .ended = !part.has_process() && stop == core::StopSign::ByItself ? unit : ""};
 }
 
 /// The processes are read once a second, however often their probe runs.
 core::Sample Prober::sample_process(const Target& target) {
   Probed& known = probed(target);
-  const Node& node = *known.node;
+  const Node& node = *known.local;
+  if (known.node->listens()) known.port_seen_in = node.life();
+  const bool port_open = known.port_seen_in == node.life();
   core::Sample sample{.outcome = core::Outcome::Pass};
   sample.host.start.recipe = {.command = 1};
   sample.readings["age"] = core::Duration(play_.clock.now() - node.started_at());
@@ -170,9 +183,8 @@ core::Sample Prober::sample_process(const Target& target) {
   const HostSigns& signs = known.signs;
   const core::UsersSay users = hooks_.users_say(target.node);
   const core::CanaryHints& hints = known.canary->hints;
-  const bool may_start = !node.listens() || hints.must_prove;
+  const bool may_start = !port_open || hints.must_prove;
   const bool has_details = may_start || known.wants_details;
-  const bool allocates = node.compiles() || node.start_works() || node.reads_disk();
   const double core_wait = core::seconds_in(signs.core_wait - before.core_wait) / passed;
   sample.processes = {
       {.at = play_.now(),
@@ -182,14 +194,14 @@ core::Sample Prober::sample_process(const Target& target) {
        .disk_reads = signs.disk_bytes,
        .io = has_details ? std::optional(signs.io_bytes) : std::nullopt,
        .core_wait = core_wait,
-       .faulted_bytes = allocates ? signs.anonymous_bytes : 0,
+       .faulted_bytes = node.allocates() ? signs.anonymous_bytes : 0,
        .loaded_bytes = has_details ? signs.io_bytes - before.io_bytes : 0,
        .new_clients = has_details ? signs.clients - std::min(signs.clients, before.clients) : 0,
        .anonymous_bytes = signs.anonymous_bytes,
        .gpu = signs.gpu,
        .gpu_neighbour = signs.gpu_neighbour,
        .is_engine = true,
-       .port_open = node.listens(),
+       .port_open = port_open,
        .may_start = may_start,
        .canary_waits = known.canary->waits(),
        .canary_responded = Play::time_of(known.canary->responded_at()),
@@ -201,6 +213,7 @@ core::Sample Prober::sample_process(const Target& target) {
 }
 
 void Prober::finish(const Target& target, core::Sample sample) {
+  if (is_retired_) return;
   Probe& probe = probes_[target.id];
   ++probe.number;
   ++play_.counts[Count::Looks];

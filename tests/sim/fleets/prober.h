@@ -25,6 +25,8 @@ class Prober {
          const std::shared_ptr<core::WorkRecords>& records, Hooks hooks);
 
   void watch(const std::vector<core::Watch>& watches);
+  /// It probes and reports nothing more. What it has scheduled still refers to it.
+  void retire() { is_retired_ = true; }
   void hurry(const std::string& node, core::Duration gap, core::Question which);
   [[nodiscard]] std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
 
@@ -40,6 +42,8 @@ class Prober {
   /// What the probes keep of one node.
   struct Probed {
     Node* node = nullptr;
+    Node* local = nullptr;                      // its part on this host
+    std::optional<std::uint64_t> port_seen_in;  // the life of a worker that has seen the port open
     std::unique_ptr<Canary> canary;
     std::unique_ptr<ProgressProbe> progress;
     std::optional<std::uint64_t> running;  // in the newest sample of users' requests
@@ -58,6 +62,7 @@ class Prober {
   void look_at_counters(const Target& target);
   void look_at_process(const Target& target);
   core::Sample sample_process(const Target& target);
+  [[nodiscard]] static core::PartReport part_report(const Probed& known, core::StopSign stop);
   void ask_canary(const Target& target);
   /// Gives what ends the look, unless its timeout has done so with `late`.
   std::function<void(core::Sample)> await(const Target& target, core::Outcome late);
@@ -73,6 +78,7 @@ class Prober {
   core::LookTimes times_;
   std::vector<Probe> probes_;  // by Target::id
   core::Time armed_ = core::kNever;
+  bool is_retired_ = false;
 };
 
 }  // namespace fettle::sim::fleets

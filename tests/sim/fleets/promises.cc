@@ -38,7 +38,7 @@ bool Promises::must_be_held(const Request& request, const std::string& error) co
   const bool may_fail_twice =
       scenario.has_fatal_request() || (scenario.faulty.size() > 1 && !scenario.crashes());
   if (may_fail_twice && error.contains("Twice a node failed")) return false;
-  return scenario.returns != Return::Never && !request.fatal &&
+  return scenario.returns != Return::Never && !scenario.loses_power() && !request.fatal &&
          play_.clock.now() < play_.fates[request.id].asked_at + kHeldFor && can_be_rescued(request);
 }
 
@@ -108,8 +108,15 @@ void Promises::restarts(const std::string& node, const std::string& reason) {
   const bool is_ordered =
       scenario.fault == Fault::Restart && std::ranges::count(scenario.faulty, node_index(node)) > 0;
   if (restarted_.insert(node).second && is_ordered) return;
+  const Node* worker = restarted.worker();
+  if (worker != nullptr && worker->is_off())
+    play_.violate("no harm: a part is restarted while the other's host is off: " + reason);
   forecasts_.restarts(node);
-  if (restarted.start_works()) play_.violate("no harm: a start that works is aborted: " + reason);
+  // Nothing shows whether a part that its supervisor has just started will meet the other.
+  const bool has_just_begun =
+      worker != nullptr && play_.clock.now() < restarted.started_at() + seconds(10);
+  if (restarted.start_works() && !has_just_begun)
+    play_.violate("no harm: a start that works is aborted: " + reason);
   if (restarted.compiles()) play_.violate("no harm: a compilation is aborted: " + reason);
   const auto down = down_in_life_.find(node);
   if (down != down_in_life_.end() && down->second == restarted.life()) return;
@@ -123,6 +130,7 @@ void Promises::delivered(const core::Alert& alert) {
     critical_pages_.erase(alert.page);
     return;
   }
+  if (play_.scenario.parts) check_parts_alert(alert);
   if (alert.severity != core::Severity::Critical) return;
   critical_pages_.insert(alert.page);
   if (play_.scenario.fault != Fault::None) return;
@@ -130,6 +138,18 @@ void Promises::delivered(const core::Alert& alert) {
   if (play_.clock.now() > may_alert_until_) {
     play_.violate("no harm: a critical alert for a healthy fleet: " + alert.text);
   }
+}
+
+void Promises::check_parts_alert(const core::Alert& alert) {
+  const Scenario& scenario = play_.scenario;
+  const Node& head = *nodes_.front();
+  if (head.worker()->is_off() && !alert.text.contains(member_name(kWorkersHost)))
+    play_.violate("told: an alert does not name the host that is off: " + alert.text);
+  if (head.worker()->is_off() && alert.text.contains("still serves"))
+    play_.violate("no false green: a host of the node is off: " + alert.text);
+  const std::string sound = scenario.parts->worker_fails ? "n0.service on m1" : "n1.service on m2";
+  if (alert.text.contains(sound + " failed: its process"))
+    play_.violate("told: an alert blames the part that was sound: " + alert.text);
 }
 
 /// It waits at stalled nodes alone, or for a node.

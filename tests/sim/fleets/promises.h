@@ -64,6 +64,7 @@ class Promises {
   [[nodiscard]] bool fails_health_while_working(const Node& node) const;
   void check_told(const core::State& state, const Open& open);
   void check_fatal();
+  void check_parts_alert(const core::Alert& alert);
   void harmed(const Node& node, const std::string& how);
 
   Play& play_;

@@ -44,6 +44,10 @@ void RepairTimes::check() {
 
 std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const {
   if (node.is_restarting()) return std::nullopt;
+  if (const Node* worker = node.worker()) {
+    if (worker->is_off() || worker->is_restarting()) return std::nullopt;
+    if (const auto limit = limit_of_parts(node)) return limit;
+  }
   if (!node.has_process()) return limit_of_exit(node);
   if (node.fault() == Fault::HungStart) {
     // A GPU that cannot be read may be working, so such a start keeps its `start_period`.
@@ -53,6 +57,18 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const 
   if (node.fault() == Fault::SpinningStart) return limit_of_spinning_start();
   if (node.stands() && node.has_work()) return limit_of_hang(node);
   return node.fault() == Fault::StaysSlow ? limit_of_slowness(node) : std::nullopt;
+}
+
+/// Any other fault has the limits of a node on one host.
+std::optional<RepairTimes::Limit> RepairTimes::limit_of_parts(const Node& head) const {
+  const Node& worker = *head.worker();
+  if (worker.is_frozen()) return Limit{"a stopped worker", seconds(30)};
+  if (play_.scenario.fault == Fault::FailingStarts && head.has_had_fault() && !head.is_sound() &&
+      !head.start_works())
+    return Limit{"a part that does not start", minutes(5) + kReactsWithin};
+  if (!head.stands() || !play_.scenario.crashes()) return std::nullopt;
+  if (play_.scenario.loses_power()) return Limit{"the return of the worker's host", kReactsWithin};
+  return Limit{"the end of a worker", seconds(10)};
 }
 
 /// Only a canary that runs alone confirms slowness, so this time counts while no user is there.

@@ -15,6 +15,10 @@ class RestartTask {
   /// Shorter than any start, so that none passes unseen.
   static constexpr Instant kPollEvery = milliseconds(400);
 
+  /// The same for a part, whose repair is many tasks in a row.
+  static constexpr Instant kPartPollEvery = milliseconds(50);
+
+  /// `node`: whose unit the task is for. It may be a worker.
   RestartTask(Play& play, Node& node, Promises& promises, const core::Task& task);
 
   /// Reads the unit's state and acts on it. Returns the result once the task has ended.
@@ -24,6 +28,7 @@ class RestartTask {
   Play& play_;
   Node& node_;
   Promises& promises_;
+  std::string name_;  // of the whole node
   std::string reason_;
   core::Time deadline_;
   core::UnitOrder order_;

@@ -71,10 +71,25 @@ void trace_tally(const Play& play) {
                      seconds_text(from_seconds(play.tally.waits.quantile(0.9))));
 }
 
+/// The second start of a head comes too soon for a worker that takes long to listen.
+void check_recovery_of_parts(Play& fettle, const Play& plain) {
+  const Scenario& scenario = fettle.scenario;
+  if (scenario.fault == Fault::None || fettle.clock.now() < scenario.fault_at) return;
+  if (!fettle.started_up_at) return fettle.violate("repair: the node never serves again");
+  const bool is_plain_crash = scenario.fault == Fault::Kill && !scenario.loses_power() &&
+                              scenario.parts->worker_is_ready < seconds(3);
+  if (is_plain_crash && plain.started_up_at &&
+      *fettle.started_up_at > *plain.started_up_at + seconds(10)) {
+    fettle.violate("no harm: a crash takes " +
+                   seconds_text(*fettle.started_up_at - *plain.started_up_at) +
+                   " longer than under systemd alone");
+  }
+}
+
 }  // namespace
 
-Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
-  const Scenario scenario(seed);
+Outcome run_seed(std::uint64_t seed, bool in_parts, bool tracing, Score& score) {
+  const Scenario scenario(seed, in_parts);
   Play plain(scenario, tracing);
   plain.trace("", to_string(scenario));
   play_behind_plain_proxy(plain, Balance::LeastConnections);
@@ -88,6 +103,7 @@ Outcome run_seed(std::uint64_t seed, bool tracing, Score& score) {
   Play fettle(scenario, tracing);
   play_behind_fettle(fettle);
   trace_tally(fettle);
+  if (in_parts) check_recovery_of_parts(fettle, plain);
   score = {.seed = seed,
            .engine = static_cast<std::uint8_t>(scenario.engine),
            .traffic = static_cast<std::uint8_t>(scenario.traffic),

@@ -29,6 +29,7 @@ class Drawing {
   /// Any 50 seeds in a row have each engine under each traffic, with a fault and without.
   void draw() {
     drawn_.engine = static_cast<EngineKind>(drawn_.seed % kEngineNames.size());
+    if (drawn_.parts) drawn_.engine = one_of({EngineKind::Vllm, EngineKind::Llama});
     drawn_.traffic = static_cast<Traffic>(drawn_.seed / kEngineNames.size() % kTrafficNames.size());
     if (is_healthy(drawn_.seed) && rng_.chance(20)) {
       drawn_.look_alike = one_of({LookAlike::LongPrompt, LookAlike::Neighbour});
@@ -47,7 +48,8 @@ class Drawing {
     const bool is_plain = is_healthy(drawn_.seed) && drawn_.look_alike == LookAlike::None;
     if (compiles && is_plain && drawn_.sees_processes) add_compilation();
     use_stream("members");
-    if (rng_.between(1, 6) == 1) draw_members();
+    if (drawn_.parts || rng_.between(1, 6) == 1) draw_members();
+    if (drawn_.parts) draw_parts(*drawn_.parts);
   }
 
  private:
@@ -91,8 +93,8 @@ class Drawing {
   void draw_machines() {
     const Machine best = draw_machine();
     const bool equal = rng_.chance(60);
-    drawn_.machines.assign(has_one_node(drawn_.seed) ? 1 : one_of({2U, 2U, 2U, 3U, 3U, 4U, 5U}),
-                           best);
+    drawn_.machines.assign(
+        has_one_node(drawn_.seed) || drawn_.parts ? 1 : one_of({2U, 2U, 2U, 3U, 3U, 4U, 5U}), best);
     weakest_ = best;
     for (Machine& machine : drawn_.machines) {
       const double slower = std::min(equal ? 1 : spread(1, 4), best.reads / 100);
@@ -106,7 +108,8 @@ class Drawing {
     drawn_.buffers_calls = drawn_.is_ollama() || (drawn_.is_vllm() && rng_.chance(50));
     if (drawn_.is_vllm() && rng_.chance(15)) drawn_.waiting_max = rng_.between(4, 32);
     drawn_.proven = rng_.chance(85);
-    drawn_.sees_processes = rng_.chance(70) || drawn_.look_alike == LookAlike::Neighbour;
+    drawn_.sees_processes =
+        rng_.chance(70) || drawn_.look_alike == LookAlike::Neighbour || drawn_.parts;
     if (!drawn_.is_vllm()) draw_release();
   }
 
@@ -354,11 +357,49 @@ class Drawing {
   }
 
   void draw_members() {
-    const std::size_t count = drawn_.members = rng_.between(2, 3);
+    const std::size_t count = drawn_.members = drawn_.parts ? 2 : rng_.between(2, 3);
     drawn_.entry = one_of({Entry::Fixed, Entry::Spread, Entry::Moves});
     drawn_.enters_at = rng_.between(drawn_.entry == Entry::Fixed ? kNodesHost + 1 : 0, count - 1);
     drawn_.moves_to = (drawn_.enters_at + rng_.between(1, count - 1)) % count;
     drawn_.moves_after = from_seconds(uniform(-20, 100));
+  }
+
+  void draw_parts(TwoParts& parts) {
+    parts.worker_first = rng_.chance(50);
+    parts.worker_is_ready = from_seconds(rng_.chance(80) ? uniform(0.2, 2.5) : uniform(4, 12));
+    drawn_.compilation.health = Compilation::Health::Passes;  // it is the worker that compiles
+    if (drawn_.fault != Fault::None) {
+      draw_fault_of_part(parts);
+    } else if (drawn_.look_alike == LookAlike::None && rng_.chance(30)) {
+      parts.loss = TwoParts::Loss::Fettled;
+      parts.lost_for = from_seconds(uniform(5, 18));
+    }
+    if (parts.loss == TwoParts::Loss::None) return;
+    drawn_.entry = Entry::Fixed;
+    drawn_.enters_at = kNodesHost;
+  }
+
+  /// It replaces the fault that was drawn for a whole node.
+  void draw_fault_of_part(TwoParts& parts) {
+    drawn_.fault = one_of({Fault::Kill, Fault::Kill, Fault::Kill, Fault::Kill, Fault::Hang,
+                           Fault::Spin, Fault::Freeze, Fault::FailingStarts, Fault::SlowStart,
+                           Fault::HungStart, Fault::Restart});
+    parts.worker_fails = rng_.chance(65) && drawn_.fault != Fault::HungStart;
+    drawn_.returns = one_of({Return::ByItself, Return::ByRestart});
+    drawn_.returns_after = from_seconds(spread(0.1, 10));
+    drawn_.trouble_lasts = from_seconds(uniform(100, 300));
+    drawn_.spins = drawn_.fault == Fault::Spin || (drawn_.is_vllm() && rng_.chance(50));
+    drawn_.spins_without_gpu = drawn_.spins_without_gpu && drawn_.spins;
+    // It shows no loading, and after a head's second start that is a hang by the rules.
+    if (drawn_.fault == Fault::SlowStart)
+      parts.worker_is_ready = std::min<Instant>(parts.worker_is_ready, seconds(2));
+    drawn_.faulty = {0};
+    drawn_.lost_member = false;
+    for (Request& request : drawn_.requests) request.fatal = false;
+    if (drawn_.fault != Fault::Kill || !parts.worker_fails || !rng_.chance(35)) return;
+    parts.loss = TwoParts::Loss::Power;
+    parts.lost_for = from_seconds(spread(15, 600));
+    parts.starts_at_boot = rng_.chance(70);
   }
 
   /// Many small kernels grow the memory steadily, and large ones in bursts, as measured at Numba
@@ -467,11 +508,22 @@ std::string members_in_words(const Scenario& scenario) {
          member_name(scenario.moves_to);
 }
 
+std::string parts_in_words(const Scenario& scenario) {
+  if (!scenario.parts) return "";
+  constexpr std::array kLosses{"", ", its fettled is away for ", ", its host is off for "};
+  const TwoParts& parts = *scenario.parts;
+  return std::string(parts.worker_first ? "; worker first" : "; head first") +
+         (parts.worker_fails ? ", the worker fails" : "") + ", it is ready in " +
+         seconds_text(parts.worker_is_ready) + kLosses.at(static_cast<std::size_t>(parts.loss)) +
+         (parts.loss == TwoParts::Loss::None ? "" : seconds_text(parts.lost_for));
+}
+
 }  // namespace
 
-Scenario::Scenario(std::uint64_t drawn_from) : seed(drawn_from) {
+Scenario::Scenario(std::uint64_t drawn_from, bool in_parts) : seed(drawn_from) {
+  if (in_parts) parts.emplace();
   Drawing(*this).draw();
-  draw_unseen_fault(*this);
+  if (!in_parts) draw_unseen_fault(*this);
   last_request_at = std::ranges::max(requests, {}, &Request::at).at;
 }
 
@@ -519,7 +571,7 @@ std::string to_string(const Scenario& scenario) {
       << " requests of " << kTrafficNames.at(static_cast<std::size_t>(scenario.traffic))
       << " at load " << scenario.load << kShared.at(static_cast<std::size_t>(scenario.sharing))
       << "; host: " << kHostNames.at(static_cast<std::size_t>(scenario.host))
-      << members_in_words(scenario)
+      << members_in_words(scenario) << parts_in_words(scenario)
       << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
   if (scenario.look_alike == LookAlike::LongPrompt) out << ", but a long prompt";
   if (scenario.look_alike == LookAlike::Neighbour) out << ", but a busy neighbour";

@@ -200,8 +200,28 @@ struct Machine {
   }
 };
 
+/// The member on whose host the worker of a node in two parts runs.
+inline constexpr std::size_t kWorkersHost = 1;
+
+/// The only node has a head and a worker. Those of llama.cpp are its server and an RPC server.
+struct TwoParts {
+  enum class Loss : std::uint8_t {
+    None,
+    Fettled,  // on the worker's host, at `fault_at`; the model works on
+    Power     // of that host, with Fault::Kill
+  };
+
+  bool worker_first = false;   // in `parts`
+  bool worker_fails = false;   // the scenario's fault hits it, and not the head
+  Instant worker_is_ready{0};  // after its start
+  Loss loss = Loss::None;
+  Instant lost_for{0};
+  bool starts_at_boot = true;  // the worker's unit is enabled
+};
+
 struct Scenario {
-  explicit Scenario(std::uint64_t drawn_from);
+  /// `in_parts`: for the profile `parts`.
+  Scenario(std::uint64_t drawn_from, bool in_parts);
 
   std::uint64_t seed;
   EngineKind engine = EngineKind::Vllm;
@@ -248,7 +268,9 @@ struct Scenario {
   bool spins_without_gpu = false;      // and its GPU rests meanwhile
   bool lost_member = false;            // the cluster has a further member, which is lost
   std::optional<std::size_t> drained;  // an operator keeps this sound node out of traffic
+  std::optional<TwoParts> parts;
 
+  [[nodiscard]] bool loses_power() const { return parts && parts->loss == TwoParts::Loss::Power; }
   [[nodiscard]] bool is_vllm() const {
     return engine == EngineKind::Vllm || engine == EngineKind::Blocking;
   }

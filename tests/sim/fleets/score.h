@@ -41,8 +41,8 @@ struct Score {
 inline bool is_healthy(std::uint64_t seed) { return seed % 2 == 0; }
 inline bool has_one_node(std::uint64_t seed) { return seed % 3 == 0; }
 
-/// Plays the seed behind the plain proxies and behind Fettle.
-Outcome run_seed(std::uint64_t seed, bool tracing, Score& score);
+/// Plays the seed behind the plain proxies and behind Fettle. `in_parts`: the profile `parts`.
+Outcome run_seed(std::uint64_t seed, bool in_parts, bool tracing, Score& score);
 
 struct Pooled {
   std::string tables;

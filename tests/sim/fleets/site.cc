@@ -1,5 +1,6 @@
 #include "tests/sim/fleets/site.h"
 
+#include <array>
 #include <utility>
 
 #include "base/check.h"
@@ -21,7 +22,14 @@ core::Spec spec_of(const Scenario& scenario) {
   const char* profile = scenario.is_vllm() ? "vllm" : scenario.is_ollama() ? "ollama" : "llamacpp";
   std::string text = std::string("version: 2\nservices:\n  - name: ") + kService +
                      "\n    engine: " + profile + "\n    model: {id: m}\n    nodes:\n";
-  for (std::size_t i = 0; i < scenario.machines.size(); ++i) {
+  if (scenario.parts) {
+    std::array<std::string, 2> parts{"{host: m1, unit: n0.service}",
+                                     "{host: m2, unit: n1.service}"};
+    if (scenario.parts->worker_first) std::swap(parts[0], parts[1]);
+    text += "      - {name: n0, address: \"" + ip + ":8000\", parts: [" + parts[0] + ", " +
+            parts[1] + "]}\n";
+  }
+  for (std::size_t i = 0; i < scenario.machines.size() && !scenario.parts; ++i) {
     text += "      - {name: " + node_name(i) + ", address: \"" + ip + ":" +
             std::to_string(8000 + i) + "\", host: " + member_name(kNodesHost) +
             ", unit: " + node_name(i) + ".service" +
@@ -46,26 +54,37 @@ core::Spec spec_of(const Scenario& scenario) {
 }  // namespace
 
 Site::Member::Member(Site& site, std::size_t index)
-    : name(member_name(index)),
+    : number(index),
+      name(member_name(index)),
       gateway(site.play_, site.nodes_, index),
-      prober(site.play_, site.nodes_, index, records,
-             {.users_say = [this](const std::string& node) { return watcher.users_say(node); },
-              .probed = [this](const core::Sample& sample,
-                               core::Outcome counted) { watcher.probed(sample, counted); },
-              .report =
-                  [this, &site](core::Opinion opinion) {
-                    site.propose(
-                        core::command::Heard({name, incarnation_of(name), {std::move(opinion)}}));
-                  }}),
       watcher(site.play_, site.nodes_, index, records, gateway,
               {.hurry = [this](const std::string& node, core::Duration gap,
-                               core::Question which) { prober.hurry(node, gap, which); },
+                               core::Question which) { probers.back().hurry(node, gap, which); },
                .report =
                    [this, &site](core::DirectorView view) {
                      auto news =
                          news_of(site.engine_.state(), {name, {{kService, std::move(view)}}});
-                     if (!news.views.empty()) site.propose(core::command::Heard(std::move(news)));
-                   }}) {}
+                     if (!news.views.empty() && !is_away)
+                       site.propose(core::command::Heard(std::move(news)));
+                   }}) {
+  begin_probes(site);
+}
+
+void Site::Member::begin_probes(Site& site) {
+  if (!probers.empty()) probers.back().retire();
+  revision.reset();
+  probers.emplace_back(
+      site.play_, site.nodes_, number, records,
+      Prober::Hooks{
+          .users_say = [this](const std::string& node) { return watcher.users_say(node); },
+          .probed = [this](const core::Sample& sample,
+                           core::Outcome counted) { watcher.probed(sample, counted); },
+          .report =
+              [this, &site](core::Opinion opinion) {
+                site.propose(
+                    core::command::Heard({name, incarnation_of(name), {std::move(opinion)}}));
+              }});
+}
 
 Site::Site(Play& play, Nodes& nodes, Promises& promises)
     : play_(play), nodes_(nodes), promises_(promises) {
@@ -81,7 +100,25 @@ Site::Site(Play& play, Nodes& nodes, Promises& promises)
   if (play.scenario.fault == Fault::Restart) {
     play.clock.at(play.scenario.fault_at, [this] { restart_as_operator(); });
   }
+  if (play.scenario.parts && play.scenario.parts->loss != TwoParts::Loss::None)
+    play.clock.at(play.scenario.fault_at, [this] { lose_workers_member(); });
   each_second();
+}
+
+void Site::lose_workers_member() {
+  // A closed link shows sooner than a silent one.
+  const Instant noticed = seconds(play_.scenario.loses_power() ? 8 : 3);
+  Member& member = members_.at(kWorkersHost);
+  member.is_away = true;
+  member.probers.back().retire();
+  play_.clock.after(noticed, [this, &member] {
+    apply(core::command::UpdateMembers{.lost = {{member.name, "no link"}}});
+  });
+  play_.clock.after(play_.scenario.parts->lost_for + seconds(1), [this, &member] {
+    member.is_away = false;
+    member.begin_probes(*this);
+    apply(core::command::UpdateMembers{.back = {member.name}});
+  });
 }
 
 void Site::found_cluster() {
@@ -118,7 +155,7 @@ bool Site::is_settled() const {
   return std::ranges::all_of(nodes_, [this](const auto& node) {
     const core::NodeState& known = engine_.state().nodes.at(node->name());
     if (kept_out_by_person(known)) return true;
-    if (node->compiles()) return false;
+    if (node->compiles() || (node->worker() != nullptr && !node->is_sound())) return false;
     // Such a node is restarted for ever. These starts show that, and that the pauses grow.
     constexpr std::uint32_t kStartsInVain = 4;
     if (play_.scenario.returns == Return::Never && node->starts() >= kStartsInVain) return true;
@@ -180,7 +217,8 @@ void Site::take_event(const core::Event& event) {
 void Site::follow_state() {
   const bool watches_changed = std::exchange(watches_changed_, false);
   for (Member& member : members_) {
-    if (watches_changed) member.prober.watch(engine_.watches(member.name));
+    if (member.is_away) continue;
+    if (watches_changed) tell_watches(member);
     for (core::DirectorWatch& watch : engine_.director_watches(member.name)) {
       member.watcher.watch(std::move(watch), Index{index_});
     }
@@ -195,10 +233,19 @@ void Site::follow_state() {
   });
 }
 
+void Site::tell_watches(Member& member) {
+  const std::vector<core::Watch> watches = engine_.watches(member.name);
+  if (watches.empty()) return;
+  if (member.revision && member.revision != watches.front().revision) member.begin_probes(*this);
+  member.revision = watches.front().revision;
+  member.probers.back().watch(watches);
+}
+
 void Site::each_second() {
   for (Member& member : members_) {
+    if (member.is_away) continue;
     auto lacks = member.watcher.outage_reports();
-    lacks.merge(member.prober.warnings());
+    lacks.merge(member.probers.back().warnings());
     const core::MemberFacts& known = engine_.state().members.at(member.name);
     if (lacks == known.lacks) continue;
     core::MemberFacts facts = known;
@@ -220,6 +267,11 @@ void Site::deliver(const core::effect::Send& order) {
 }
 
 void Site::perform(const core::Task& task) {
+  if (std::ranges::find(members_, task.key.host, &Member::name)->is_away) {
+    // The leader sends it again until its deadline.
+    if (play_.now() < task.deadline) play_.clock.after(seconds(1), [this, task] { perform(task); });
+    return;
+  }
   ++play_.counts[Count::Acts];
   if (task.action == "unit.restart") return restart(task);
   if (task.action == "evidence.collect") return answer(task.key, {.state = core::TaskState::Done});
@@ -241,15 +293,17 @@ void Site::steer(const core::Task& task, bool out) {
 }
 
 void Site::restart(const core::Task& task) {
-  FETTLE_ASSERT(task.key.host == member_name(kNodesHost));
-  Node& node = *nodes_.at(node_index(core::text_option(task.input, "unit")));
+  Node& whole = *nodes_.at(node_index(core::text_option(task.input, "node")));
+  Node& node = task.key.host == member_name(kNodesHost) ? whole : *whole.worker();
+  FETTLE_ASSERT(core::text_option(task.input, "unit") == node.name() + ".service");
   follow(task.key, std::make_shared<RestartTask>(play_, node, promises_, task));
 }
 
 void Site::follow(const core::TaskKey& key, const std::shared_ptr<RestartTask>& task) {
   if (!open_tasks_.contains(key)) return;
   if (const auto result = task->poll()) return answer(key, *result);
-  play_.clock.after(RestartTask::kPollEvery, [this, key, task] { follow(key, task); });
+  play_.clock.after(play_.scenario.parts ? RestartTask::kPartPollEvery : RestartTask::kPollEvery,
+                    [this, key, task] { follow(key, task); });
 }
 
 void Site::restart_as_operator() {

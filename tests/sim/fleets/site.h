@@ -4,6 +4,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -28,11 +29,16 @@ class Site {
  private:
   struct Member {
     Member(Site& site, std::size_t index);
+    /// As after a start of fettled, or with a new revision of its watches.
+    void begin_probes(Site& site);
 
+    std::size_t number;
     std::string name;
+    bool is_away = false;
+    std::optional<std::uint64_t> revision;  // of its first watch
     GatewayProxy gateway;
     std::shared_ptr<core::WorkRecords> records = std::make_shared<core::WorkRecords>();
-    Prober prober;
+    std::deque<Prober> probers;  // all but the last are retired
     Watcher watcher;
   };
 
@@ -42,6 +48,8 @@ class Site {
   void take(const core::Effect& effect);
   void take_event(const core::Event& event);
   void follow_state();
+  void tell_watches(Member& member);
+  void lose_workers_member();
   void each_second();
   void deliver(const core::effect::Send& order);
   void perform(const core::Task& task);
