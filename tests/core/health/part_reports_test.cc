@@ -128,6 +128,14 @@ TEST_F(TwoParts, ANewWorkerIsAFaultAlthoughEveryProbePasses) {
                             "start worker"}));
 }
 
+TEST_F(TwoParts, APartThatHasLostAnotherIsKilledSoon) {
+  ends(kWorker);
+  story.live(seconds(4));
+  hosts_do(3);
+  ASSERT_EQ(asked().back(), "stop head");
+  EXPECT_EQ(newest().input.at("kill_after"), Option(Duration(seconds(2))));
+}
+
 TEST_F(TwoParts, NothingIsRestartedIfTheHeadServesWithItsNewWorker) {
   runs(kWorker, 2);
   story.live(seconds(2));

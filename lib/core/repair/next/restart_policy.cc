@@ -159,14 +159,19 @@ PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
   if (state.level < kGateNoDeadEnd) return playbook;
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec& service = *find_service(state.spec, node.service);
-  if (!is_hung(state, service, name) && !may_only_pause(state, service, node) &&
+  const NodeSpec& spec = *spec_of(state, name);
+  const bool is_in_parts = has_several_parts(state, spec);
+  // A part that has lost another waits for it, as if it hung.
+  const bool lacks_part = is_in_parts && node.verdict == Verdict::Down &&
+                          (is_death(node.cause) || failed_part(state, spec) != nullptr);
+  if (!lacks_part && !is_hung(state, service, name) && !may_only_pause(state, service, node) &&
       standing_of(node) != Standing::Silent)
     return playbook;
   try_runner_first(state, name, playbook);
   // The order to stop wakes a stopped process, which would first finish responses that nobody
-  // reads.
+  // reads. Parts stop in turn, so their times add up.
   const bool stopped = activity_of(state, node).is == Activity::Stopped;
-  const Duration grace = stopped ? std::chrono::seconds(2) : kHungKilledAfter;
+  const Duration grace = stopped || is_in_parts ? std::chrono::seconds(2) : kHungKilledAfter;
   for (StepSpec& step : playbook.steps) {
     if (step.declared.means.does == Does::Restart) step.input["kill_after"] = grace;
   }
