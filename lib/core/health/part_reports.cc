@@ -78,13 +78,15 @@ PartFault newer_fault(const State& state, const NodeSpec& spec, Outcome cause) {
   return is_early && (fault.part == blamed || is_head(spec, *blamed)) ? fault : PartFault{};
 }
 
-/// True: that is news.
+/// True: no part, or another one, was blamed before. Sentences may differ between versions, so they
+/// are not compared.
 bool blame(State& state, NodeState& node, const PartSpec& part, const std::string& text) {
-  if (std::exchange(node.parts.failed, key_of(part)) != key_of(part) && node.incident)
+  const bool is_other = std::exchange(node.parts.failed, key_of(part)) != key_of(part);
+  if (is_other && node.incident)
     state.incidents.at(*node.incident).diagnosis = {};  // it may be from another part's log
-  HostReport fault = bounded(
+  const HostReport fault = bounded(
       {.text = "its part " + part_in_words(part) + " failed: " + text, .remedy = Remedy::Restart});
-  return std::exchange(node.fault, fault) != fault;
+  return std::exchange(node.fault, fault).remedy != Remedy::Restart || is_other;
 }
 
 }  // namespace

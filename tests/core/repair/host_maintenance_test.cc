@@ -263,6 +263,18 @@ TEST(HostMaintenance, NamesANodeThatCouldNotBeTakenOut) {
   EXPECT_EQ(undrained_nodes(site.engine.state(), "m3"), Names{"c"});
 }
 
+TEST(HostMaintenance, LetsAWarmStandbyTakeOverFirst) {
+  Spec spec = on_hosts({"a", "b"});
+  spec.services[0].nodes[1].role = NodeRole::Standby;
+  Hosts site(spec);
+  site.report();
+  const std::size_t before = site.performed.size();
+  ASSERT_TRUE(site.maintains("m1").ok);
+  EXPECT_EQ(site.node("a").admin, Admin::Maintenance);
+  EXPECT_EQ(site.node("b").admin, Admin::InService);
+  EXPECT_EQ(text_option(site.performed.at(before).input, "server"), "b");
+}
+
 TEST(HostMaintenance, NeedsItsLevel) {
   State state;
   state.level = kGateHostMaintenance - 1;
