@@ -70,7 +70,7 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     const bool unknown = app.get_subcommands().empty() && app.remaining_size() > 0;
     if (unknown && error.get_exit_code() != 0) {
-      std::fprintf(stderr, "'%s' is no command or option of fettle. See fettle --help\n",
+      std::fprintf(stderr, "'%s' is no command or option of fettle. See fettle --help-all\n",
                    app.remaining().front().c_str());
       return kExitBadUsage;
     }

@@ -95,7 +95,7 @@ _fettle() {
     ['fettle why']='@nodes'
   )
   local -A options=(
-    ['fettle']='-h --help --socket --name --server --token-file --ca --output --version'
+    ['fettle']='-h --help --socket --name --server --token-file --ca --output --version --help-all'
     ['fettle accept']='--reason'
     ['fettle ack']='--reason'
     ['fettle apply']='-f --file --prune --force --dry-run'

@@ -81,8 +81,8 @@ void add_acts(CLI::App& app, Chosen& chosen) {
 }
 
 void add_repairs(CLI::App& app, Chosen& chosen) {
-  auto* restart =
-      app.add_subcommand("restart", "restart nodes one at a time, without lost requests or alerts");
+  auto* restart = app.add_subcommand(
+      "restart", "restart an engine, or replicas in turn, without lost requests");
   restart->add_option("names", chosen.restart.names,
                       "nodes, or services for all of their nodes; default: the only engine");
   restart->add_option("--reason", chosen.restart.reason, "for the journal");

@@ -1,5 +1,7 @@
 // The layout of `fettle --help`: the commands by task, and examples of the common ones.
+// `--help` lists those for one host, and `--help-all` lists all.
 #include <memory>
+#include <span>
 
 #include "cli/verbs/verbs.h"
 #include "manual/describe.h"
@@ -8,7 +10,15 @@ namespace fettle::cli {
 namespace {
 
 /// A heading, and its commands in their order.
-constexpr std::pair<const char*, const char*> kHelpSections[] = {
+using HelpSection = std::pair<const char*, const char*>;
+
+constexpr HelpSection kOneHostSections[] = {
+    {"Set it up", "up setup uninstall"},
+    {"See what happens", "status why logs incidents doctor"},
+    {"Work on the engine", "restart stop start"},
+    {"Handle alerts", "alert silence"}};
+
+constexpr HelpSection kAllSections[] = {
     {"Get started", "up setup join status doctor"},
     {"See what happens", "nodes why logs requests incidents events slo"},
     {"Work on nodes", "restart stop start maintain drain isolate switch restore accept"},
@@ -21,8 +31,10 @@ constexpr std::pair<const char*, const char*> kHelpSections[] = {
 
 /// Each one is shown by the command and the subcommand that it begins with.
 constexpr const char* kHelpExamples[] = {
+    "up --name chat --in-place --install --receiver https://ntfy.sh/TOPIC -- ollama serve",
     "up --receiver https://hooks.example/oncall -- vllm serve Qwen/Qwen3-8B",
     "up http://gpu1:8000 http://gpu2:8000",
+    "setup --in-place --receiver https://ntfy.sh/TOPIC",
     "setup --dry-run",
     "setup http://127.0.0.1:8000 --receiver https://hooks.example/oncall",
     "setup --invite gpu2",
@@ -55,13 +67,22 @@ constexpr const char* kHelpExamples[] = {
     "apply -f /etc/fettle/conf.d",
     "freeze --service chat --for 1h"};
 
-/// CLI11's own groups follow the order of definition, and this follows kHelpSections.
+/// CLI11's own groups follow the order of definition, and this follows the sections above.
 class TaskFormatter : public CLI::Formatter {
  public:
-  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode /*mode*/) const override {
+  std::string make_help(const CLI::App* app, std::string name,
+                        CLI::AppFormatMode mode) const override {
+    return make_description(app) + make_usage(app, name) + make_subcommands(app, mode) +
+           make_groups(app, mode) + make_footer(app);
+  }
+
+  std::string make_subcommands(const CLI::App* app, CLI::AppFormatMode mode) const override {
+    using Sections = std::span<const HelpSection>;
+    const bool lists_all = mode == CLI::AppFormatMode::All;
     std::string text;
     auto unlisted = app->get_subcommands({});
-    for (const auto& [heading, names] : kHelpSections) {
+    for (const auto& [heading, names] :
+         lists_all ? Sections(kAllSections) : Sections(kOneHostSections)) {
       text.append("\n").append(heading).append(":\n");
       for (const std::string& name : CLI::detail::split(names, ' ')) {
         const CLI::App* command = app->get_subcommand(name);
@@ -69,7 +90,8 @@ class TaskFormatter : public CLI::Formatter {
         std::erase(unlisted, command);
       }
     }
-    if (!unlisted.empty()) text += "\nOther commands:\n";
+    if (!lists_all || unlisted.empty()) return text;
+    text += "\nOther commands:\n";
     for (const CLI::App* command : unlisted) text += make_subcommand(command);
     return text;
   }
@@ -89,7 +111,10 @@ void add_help_example(CLI::App& app, const std::string& example) {
 void arrange_help(CLI::App& app) {
   for (const char* example : kHelpExamples) add_help_example(app, example);
   app.formatter(std::make_shared<TaskFormatter>());
-  app.footer(std::string("For a command's options and examples: fettle COMMAND --help"));
+  app.set_help_all_flag("--help-all", "list all commands, also those for playbooks and clusters");
+  app.footer(
+      std::string("For a command's options and examples: fettle COMMAND --help\n"
+                  "For the other commands: fettle --help-all"));
 }
 
 }  // namespace fettle::cli

@@ -45,8 +45,7 @@ std::vector<const CLI::Option*> add_guided_options(CLI::App& verb, setup::Option
 void add_setup(CLI::App& app, Chosen& chosen) {
   const auto options = std::make_shared<setup::Options>();  // shared by the parser and the act
   auto* verb = app.add_subcommand(
-      "setup",
-      "find the load balancer and inference servers, propose the files, and start fettled");
+      "setup", "find and heal the engines that systemd, Compose or Docker runs on this host");
   verb->add_flag("-y,--yes", options->yes, "accept the proposal without asking");
   verb->add_flag("--edit", options->edit,
                  "with --yes: also edit nginx's files and its Compose service, and apply that");

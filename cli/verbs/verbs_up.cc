@@ -161,7 +161,7 @@ void note_system_fettled(const std::string& socket) {
 void add_up(CLI::App& app, Chosen& chosen) {
   const auto options = std::make_shared<up::Options>();  // shared by the parser and the act
   auto* verb = app.add_subcommand(
-      "up", "heal one engine or watch several, in the foreground and without files or root");
+      "up", "run an engine's command and heal it, or watch several; needs no root");
   verb->add_option(
       "url", options->urls,
       "the inference servers, such as http://gpu1:8000; or `--` and the command that starts one");

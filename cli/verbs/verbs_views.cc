@@ -46,7 +46,7 @@ static void add_requests(CLI::App& app, Chosen& chosen) {
 }
 
 void add_views(CLI::App& app, Chosen& chosen) {
-  auto* status = app.add_subcommand("status", "show the cluster, services and nodes");
+  auto* status = app.add_subcommand("status", "show whether users are served");
   status->add_flag("--check", chosen.check, "print one line; use Nagios exit codes");
   status->callback([&] {
     chosen.act = [&] {
@@ -84,8 +84,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
   list("runs", "list playbook runs, newest first", cli::print_runs, cli::print_run);
   add_requests(app, chosen);
 
-  auto* why =
-      app.add_subcommand("why", "show which repair a node would get now, and what blocks it");
+  auto* why = app.add_subcommand("why", "show what Fettle does next at an engine, and why");
   why->add_option("node", chosen.id, kOneEngineHelp);
   why->callback([&] {
     chosen.takes(chosen.id, Takes::Node);
@@ -102,7 +101,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
     };
   });
 
-  auto* doctor = app.add_subcommand("doctor", "check probes, load balancers and alert delivery");
+  auto* doctor = app.add_subcommand("doctor", "check the probes, the traffic and the alerts");
   doctor
       ->add_option("--through", chosen.id,
                    "also send a request to this load balancer URL, and check the request log")

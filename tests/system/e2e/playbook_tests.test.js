@@ -31,13 +31,20 @@ for (const example of examples()) {
 
 test('every command has its section in docs/reference/commands.md', { timeout: 60000 }, async () => {
   const page = fs.readFileSync(path.join(ROOT, 'docs/reference/commands.md'), 'utf8');
-  const [, listed] = (await runToEnd(FETTLE, ['--help'])).split('\nGet started:\n');
+  const [, listed] = (await runToEnd(FETTLE, ['--help-all'])).split('\nGet started:\n');
   const commands = [...listed.matchAll(/^ {2}([a-z]+) /gm)].map(([, name]) => name);
   assert.ok(commands.includes('status'));
   assert.doesNotMatch(listed, /Other commands/, 'each command has a task in verbs_help.cc');
   const help = await runToEnd(FETTLE, ['silence', 'add', '--help']);
   for (const text of [help, page]) assert.match(text, /Examples:\s+fettle silence add chat-a/);
   assert.deepStrictEqual(commands.filter((name) => !page.includes(`\n### fettle ${name}\n`)), []);
+});
+
+test('--help lists only the commands for one host, and says how to list the rest', { timeout: 60000 }, async () => {
+  const help = await runToEnd(FETTLE, ['--help']);
+  assert.strictEqual(help.match(/(?<=^ {2})[a-z]+(?= {2})/gm).join(' '),
+    'up setup uninstall status why logs incidents doctor restart stop start alert silence');
+  assert.match(help, /fettle --help-all$/m);
 });
 
 test('validate counts the files, and says what checks the rest', { timeout: 60000 }, () =>
