@@ -71,7 +71,8 @@ test('the guides use only verbs and options that exist', () => {
   const sections = page('reference/commands.md').matchAll(/^##+ (.*)\n((?:(?!#).*\n)*)/gm);
   const known = new Map([...sections].map(([, name, text]) => [name, text]));
   const pagesIn = (folder) => fs.readdirSync(path.join(ROOT, 'docs', folder)).map((name) => page(`${folder}/${name}`));
-  const lines = ['guide', 'operate'].flatMap(pagesIn).join('').match(/^fettled? [^#|&>\n]*/gm);
+  const others = ['../README.md', 'reference/up.md', 'reference/setup.md', 'reference/containers.md'].map(page);
+  const lines = [...['guide', 'operate'].flatMap(pagesIn), ...others].join('').match(/(?<=^|^sudo |^\w*\$ )fettled? [^#|&>\n]*/gm);
   assert.ok(lines.length > 20);
   for (const line of lines) {
     const words = line.split(' -- ')[0].trim().split(/ +/); // an engine's command follows the dashes

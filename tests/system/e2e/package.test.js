@@ -21,7 +21,7 @@ const serves = (shown) =>
 
 /** The files that the manual shows for setup: each begins with its path. */
 function filesOfManual() {
-  const page = fs.readFileSync(path.join(ROOT, 'docs/guide/setup.md'), 'utf8');
+  const page = fs.readFileSync(path.join(ROOT, 'docs/reference/setup.md'), 'utf8');
   const files = [...page.matchAll(/^```yaml\n# (\/etc\/\S+)\n(.*?)^```$/gms)];
   assert.deepStrictEqual(
     files.map(([, name]) => name),

@@ -1,4 +1,4 @@
-// docs/tutorial.md, command by command, on two booted hosts: one with dockerd, one with systemd's
+// docs/guide/replicas.md, command by command, on two booted hosts: one with dockerd, one with systemd's
 // units. Nothing is edited. Then each host loses its power, under load.
 'use strict';
 
@@ -11,7 +11,7 @@ const { ENGINE_OPTIONS, cutEachBox, startPager } = require('../../support/js/pow
 const { Scene } = require('../../support/js/scene.js');
 const { blocksOf, commandsIn, follow } = require('../../support/js/tutorial_page.js');
 
-const PAGE = blocksOf('docs/tutorial.md');
+const PAGE = blocksOf('docs/guide/replicas.md');
 const RECEIVER = 'https://hooks.example/oncall';
 const TOKEN = 'fettle_…';
 // The cheap model writes 16 tokens. At this pace, streams run at each node when the power goes.

@@ -1,4 +1,4 @@
-// A month of an ordinary user on a booted host, by the commands of docs/guide/unattended.md, with real Ollama and
+// A month of an ordinary user on a booted host, by the commands of the manual, with real Ollama and
 // llama.cpp: a reboot with a late model, a hang, a new model, an edited file, a new package and its removal.
 // The host has no logind, so the test starts the user's systemd, as lingering would.
 'use strict';
@@ -60,9 +60,9 @@ class Machine {
   /** @type {(script: string, pattern: RegExp) => Promise<void>} */
   shows = (script, pattern) => eventually(async () => assert.match(await this.sh(`sleep 1; ${script} 2>&1 || true`), pattern), WITHIN_MS);
 
-  /** @param {string} heading @returns {Promise<string>} the output of that section's command */
-  follow(heading) {
-    const [step] = commandsIn(blocksOf('docs/guide/unattended.md', heading)[0].text);
+  /** @param {string} page @param {string} heading @returns {Promise<string>} the output of that section's command */
+  follow(page, heading) {
+    const [step] = commandsIn(blocksOf(`docs/${page}.md`, heading)[0].text);
     return follow(this.host, { ...step, command: `/usr/local/bin/as-alice ${step.command.replace(/https:\S+/, HOOK)}` });
   }
 
@@ -93,7 +93,7 @@ function firstHome(home) {
 
 /** @param {Machine} box @param {(line: string) => void} report */
 async function liveMonth(box, report) {
-  const installed = [await box.follow('Install it'), await box.follow('Add a second engine')];
+  const installed = [await box.follow('guide/one-engine', 'A command'), await box.follow('guide/daily-tasks', 'Add a second engine')];
   await box.shows('ollama list', /NAME/);
   await box.sh('ollama create tiny; ollama create other; ollama run other hi </dev/null; ollama rm other');
   assert.match(await box.sh('ollama list'), /^NAME.*\ntiny.*\n$/);
@@ -113,7 +113,7 @@ async function liveMonth(box, report) {
   await box.shows('cat /srv/alerts', /"status":"resolved","severity":"\w+","cluster":"chat"/);
 
   await box.sh('sed -i s/old.gguf/new.gguf/ start.sh');
-  await box.follow('Change the model');
+  await box.follow('reference/up', 'Scripts');
   await box.shows('fettle --name code status', /Model: new.gguf[^]*last good file/);
   await box.untilWell();
 
@@ -124,7 +124,7 @@ async function liveMonth(box, report) {
   await box.host.run('dpkg', '-i', '--force-depends', '/srv/1.deb');
   await box.shows('fettle status', /(Fettle was upgraded[^]*){2}/);
   assert.strictEqual(await engine(), before);
-  await box.follow('Upgrade Fettle');
+  await box.follow('reference/up', 'Upgrade Fettle');
   await box.untilWell();
   assert.doesNotMatch(await box.sh('fettle status'), /upgraded/);
 

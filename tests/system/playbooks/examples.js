@@ -18,6 +18,7 @@ const SERVICE = `services:
     model: {id: example}
 ${NODES}`;
 const TRAFFIC = '    traffic: {kind: haproxy, socket: /run/haproxy/admin.sock, backend: be_chat}\n';
+const STANDBY = '      - {name: chat-s, address: "10.0.0.13:8000", host: gpu3, unit: chat-s.service, role: standby}\n';
 const RECEIVERS = 'receivers: [{name: oncall, kind: webhook, url: "http://127.0.0.1:9099/hook"}]\n';
 
 /** [{at, text}] of README.md and docs/. */
@@ -35,9 +36,10 @@ function examples() {
 /** `text` as a file for `fettle validate`; null: it is a member's own file, in part or whole. */
 function wholeFile(text) {
   if (MEMBER_KEYS.test(text)) return null;
-  if (/^version:/m.test(text)) return text;
+  if (/^version:/m.test(text)) return text.includes('service.promote') ? `${text}${SERVICE}${STANDBY}${TRAFFIC}${RECEIVERS}` : text;
   const service = SERVICE.replace(/^.*model:.*\n/m, /^ {4}(auth|model)/m.test(text) ? '' : '$&');
   if (text.startsWith('      - ')) return `version: 2\n${service}    probes:\n${text}`;
+  if (text.startsWith('    nodes:')) return `version: 2\n${service.replace(NODES, text)}`;
   if (text.startsWith('    ')) return `version: 2\n${service}${text}`;
   if (/^services:/m.test(text)) return `version: 2\n${text}${/^ {4}(nodes|discover):/m.test(text) ? '' : NODES}`;
   const receivers = /^receivers:/m.test(text) ? '' : RECEIVERS;
@@ -45,13 +47,13 @@ function wholeFile(text) {
 }
 
 /** A test in which each playbook of `text` is needed, and its node is well again after a while. */
-function testOf(text) {
+function testOf(text, whole) {
   const [, playbook] = /^playbooks:\n {2}- name: (\S+)/m.exec(text);
   if (/^tests:/m.test(text)) return { playbook, tests: '' };
   const [, reading, limit, unit] = /when: (\S+) > (\d+)(\w*)/.exec(text) ?? [];
   if (reading) {
     // A file without services, as for `fettle up --file`, is played at the node `engine`.
-    const readings = `readings: {0s: {${/^version:/m.test(text) ? 'engine' : 'chat-a'}: {${reading}: ${2 * limit}${unit}}}}`;
+    const readings = `readings: {0s: {${/^services:/m.test(whole) ? 'chat-a' : 'engine'}: {${reading}: ${2 * limit}${unit}}}}`;
     const action = [...text.split(/^ {2}- name:/m)[1].matchAll(/action: ([\w.]+)/g)].at(-1)[1];
     return { playbook, tests: `tests: [{name: ${playbook}, ${readings}, expect: [{within: 30m, action: ${action}}]}]\n` };
   }
@@ -73,7 +75,7 @@ async function wrongWith({ text }, fettle, file) {
   const checked = await run('validate', '--syntax', '-f', file((whole ?? text) + receivers));
   if (checked.error) return checked.error;
   if (!/^playbooks:/m.test(text)) return '';
-  const { playbook, tests } = testOf(text);
+  const { playbook, tests } = testOf(text, whole);
   const played = await run('test', file(`${whole}${tests}`), '--output', 'json');
   if (played.error) return played.error;
   const { timeline } = JSON.parse(played.said).tests[0];
