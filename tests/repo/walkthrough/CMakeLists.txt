@@ -33,8 +33,8 @@ fettle_test(walkthrough_kinds_test
   ARGS --gtest_filter=Banner.*:Examples.*:*/banner:*/port_open:*/lines:*/mattermost)
 
 add_executable(fettle-walkthrough $<TARGET_OBJECTS:fettle> $<TARGET_OBJECTS:walkthrough>)
-target_link_libraries(fettle-walkthrough PRIVATE fettle_up fettle_setup fettle_cli fettle_probes fettle_actions
-  fettle_directors fettle_alerts fettle_manual CLI11::CLI11)
+target_link_libraries(fettle-walkthrough PRIVATE $<TARGET_PROPERTY:fettle,LINK_LIBRARIES> fettle_probes fettle_actions
+  fettle_directors fettle_alerts)
 add_test(NAME walkthrough_language
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/language.sh $<TARGET_FILE:fettle-walkthrough>
           $<TARGET_FILE:fettle>)
