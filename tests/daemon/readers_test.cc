@@ -115,7 +115,7 @@ TEST_F(Reads, NoFieldOfTheStateIsOverlooked) {
   FieldCounter counter;
   state.level = core::kEngineLevel;
   fields(counter, state);
-  EXPECT_EQ(counter.count, 62U) << "If a view reads the new field, add it to api/state_parts.cc.";
+  EXPECT_EQ(counter.count, 63U) << "If a view reads the new field, add it to api/state_parts.cc.";
 }
 
 TEST_F(Reads, OneNodeIsRenderedAtOnceAndAllNodesOffTheLoop) {
