@@ -13,7 +13,7 @@ const { Fleet } = require('./fleet.js');
 const { PROBES } = require('./streams.js');
 
 const OLD = Number(process.env.FETTLE_OLD_LEVEL);
-const NEW = 6;
+const NEW = 7;
 const HAS_GATEWAY = OLD >= 3;
 const HOLD = 'fettle/hold-level';
 const ENTRIES = 3000; // three hashes; four times this is more than a snapshot waits for
