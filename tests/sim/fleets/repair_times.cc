@@ -64,8 +64,11 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of_parts(const Node& head) 
   const Node& worker = *head.worker();
   if (worker.is_frozen()) return Limit{"a stopped worker", seconds(30)};
   if (play_.scenario.fault == Fault::FailingStarts && head.has_had_fault() && !head.is_sound() &&
-      !head.start_works())
-    return Limit{"a part that does not start", minutes(5) + kReactsWithin};
+      !head.start_works()) {
+    // The patience doubles with each restart, so it grows by the time that the earlier ones had.
+    const Instant earlier = std::max(Instant{0}, head.started_at() - play_.scenario.fault_at);
+    return Limit{"a part that does not start", minutes(5) + earlier + kReactsWithin};
+  }
   if (!head.stands() || !play_.scenario.crashes()) return std::nullopt;
   if (play_.scenario.loses_power()) return Limit{"the return of the worker's host", kReactsWithin};
   return Limit{"the end of a worker", seconds(10)};
