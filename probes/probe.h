@@ -53,6 +53,7 @@ struct Look {
   bool cached = false;
   std::vector<core::ProcessSample> processes{};
   bool broken_stream = false;  // core::Sample::broken_stream
+  core::ProcessEnds ends{};
 };
 
 class Probe {

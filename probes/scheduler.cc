@@ -160,7 +160,8 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
       .cached = look.cached,
       .untimed = is_canary(target.spec.question()) && !target.spec.asks_model(),
       .processes = std::move(look.processes),
-      .broken_stream = look.broken_stream};
+      .broken_stream = look.broken_stream,
+      .ends = look.ends};
   const core::Judgement judgement = on_sample_(sample);
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);

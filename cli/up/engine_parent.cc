@@ -24,6 +24,7 @@
 #include "cli/up/leftovers.h"
 #include "cli/up/shared_state.h"
 #include "cli/up/user_unit.h"
+#include "core/paging/cause_text.h"
 #include "io/host/engine_link.h"
 #include "io/host/proc_files.h"
 #include "io/host/process_stat.h"
@@ -121,11 +122,8 @@ std::string cause_in_log(const std::vector<io::LoggedLine>& log, core::WallTime 
   for (const io::LoggedLine& line : log) {
     if (line.at >= since) lines.push_back(line.text);
   }
-  const core::Diagnosis found = actions::error_in_log(lines, is_start);
-  std::string text =
-      found.cause.empty() ? "" : " Cause: " + found.cause + ". To do: " + found.advice;
-  if (found.may_be_quoted()) text += " Error: \"" + without_mentions(printable(found.line)) + '"';
-  return text;
+  const std::string text = core::cause_text(actions::error_in_log(lines, is_start));
+  return text.empty() ? "" : " " + text;
 }
 
 class EngineParent {

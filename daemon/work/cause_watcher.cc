@@ -121,8 +121,8 @@ void CauseWatcher::search_gpu_error(const std::shared_ptr<Node>& node, core::Tim
         host_.loop(),
         [is_fatal, log = reading->log] {
           *is_fatal = std::ranges::any_of(log, [](const std::string& line) {
-            return core::diagnose(core::Diagnosis::Source::ServingLog, line, {}).cause ==
-                   core::kFatalGpuCause;
+            return core::diagnose(core::Diagnosis::Source::ServingLog, line, {}).kind ==
+                   core::kFatalGpuKind;
           });
         },
         [this, is_fatal, weak] {
@@ -161,7 +161,7 @@ void CauseWatcher::search(const std::shared_ptr<Node>& node, const actions::Unit
       [found, reading, is_start, errors = node->errors,
        holders = host_.shared<probes::Gpus>()->holders_of(node->part.gpus)] {
         *found = actions::error_in_log(reading.log, is_start, errors);
-        if (found->cause == core::kGpuMemoryCause)
+        if (found->kind == core::kGpuMemoryKind)
           name_gpu_holder(*found, holders, reading.processes);
       },
       [this, found, weak = std::weak_ptr(node)] {

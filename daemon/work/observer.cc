@@ -86,7 +86,7 @@ void Observer::watch(const std::vector<core::Watch>& watches) {
   }
   recent_.keep(probes);
   std::erase_if(diagnoses_, [&](const auto& one) {
-    return one.second.line.empty() || std::ranges::count(watched_, one.first) == 0;
+    return one.second == core::Diagnosis{} || std::ranges::count(watched_, one.first) == 0;
   });
   std::erase_if(start_obstacles_, [&](const auto& one) { return !probes.contains(one.first); });
   for (const std::string& problem : scheduler_.watch(watches))

@@ -6,6 +6,7 @@
 #include "api/request_text.h"
 #include "api/routes/spec_routes.h"
 #include "api/views/access_views.h"
+#include "api/views/diagnosis_view.h"
 #include "api/views/discovery.h"
 #include "api/views/doctor.h"
 #include "api/views/doctor_results.h"
@@ -80,6 +81,7 @@ Result<ordered_json> one_thing(const Reading& reading, const std::string& kind,
     if (found != state.incidents.end()) {
       ordered_json view = incident_view(found->second);
       view["cause"] = core::cause_text(state, found->second);
+      view["diagnosis"] = diagnosis_view(state, found->second);
       view["playbooks"] = found->second.trace;
       view["lessons"] = core::lessons(state, found->second);
       view["users"] = users_around(state, found->second);

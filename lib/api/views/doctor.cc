@@ -7,6 +7,7 @@
 
 #include "api/views/agreement_views.h"
 #include "api/views/cluster_findings.h"
+#include "api/views/diagnosis_view.h"
 #include "api/views/host_views.h"
 #include "api/views/probe_findings.h"
 #include "api/views/spec_findings.h"
@@ -161,7 +162,10 @@ class Doctor {
                      open->reason + ". More: fettle incidents " + std::to_string(open->id.value));
     } else if (core::service_verdict(state_, service) == core::Verdict::Down) {
       add(false, "it is down: none of its nodes is healthy. More: fettle status");
+    } else {
+      return;
     }
+    checks_.back()["diagnosis"] = diagnosis_view(state_, service, "");
   }
 
   /// Do its probes see something?

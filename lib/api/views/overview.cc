@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "api/views/diagnosis_view.h"
 #include "api/views/drill_views.h"
 #include "api/views/rollout_views.h"
 #include "api/views/views.h"
@@ -87,6 +88,7 @@ ordered_json overview_view(const Snapshot& snapshot) {
   view["incidents"] = most_urgent(state.incidents, [&](const core::Incident& incident) {
     ordered_json brief = incident_view(incident);
     brief["cause"] = core::cause_text(state, incident);
+    brief["diagnosis"] = diagnosis_view(state, incident);
     brief.erase("timeline");
     brief["severity"] = to_string(incident.severity);
     return brief;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "api/views/diagnosis_view.h"
 #include "api/views/diversion_view.h"
 #include "api/views/drill_views.h"
 #include "api/views/explanations.h"
@@ -397,6 +398,7 @@ ordered_json why_view(const core::State& state, const std::string& name) {
       {"kept_out_by", kept_out_by(state, name)},
       {"pending_hosts", node.pending_hosts},
       {"incident", node.incident ? ordered_json(node.incident->value) : ordered_json(nullptr)},
+      {"diagnosis", diagnosis_view(state, node.service, name)},
       {"would", std::move(would)},
       {"blocked_by", std::move(blocks)},
       {"others", plan.others},
@@ -516,7 +518,9 @@ std::string webhook_body(const core::State& state, const core::Alert& alert, cor
   ordered_json incidents = ordered_json::array();
   for (const IncidentId id : alert.incidents) {
     const auto incident = state.incidents.find(id);
-    if (incident != state.incidents.end()) incidents.push_back(incident_view(incident->second));
+    if (incident == state.incidents.end()) continue;
+    incidents.push_back(incident_view(incident->second));
+    incidents.back()["diagnosis"] = diagnosis_view(state, incident->second);
   }
   ordered_json runs = ordered_json::array();
   for (const RunId id : alert.runs) {

@@ -9,16 +9,11 @@
 #include <optional>
 #include <string>
 
+#include "core/model/process_ends.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
 
-struct ExitCause {
-  /// From what says least to what says most.
-  enum class Kind : std::uint8_t { Unknown, Code, Signal, OutOfMemory };
-  Kind kind = Kind::Unknown;
-  int number = 0;  // the exit code or the signal
-};
 /// `its process was killed by signal 9 (SIGKILL)`.
 std::string to_string(const ExitCause& cause);
 

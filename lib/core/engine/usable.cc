@@ -232,9 +232,7 @@ Status check_word(const command::ReportOpinions& report) {
     if (!is_name(opinion.node)) return invalid("an opinion about what is no node's name");
     if (opinion.firings.size() > kEventPlaybooksMax)
       return fail(Code::Invalid, "an opinion has too many firings");
-    const Diagnosis& found = opinion.diagnosis;
-    if (std::max({found.line.size(), found.cause.size(), found.advice.size()}) >
-        Diagnosis::kTextBytesMax)
+    if (opinion.diagnosis.longest_text() > Diagnosis::kTextBytesMax)
       return fail(Code::Invalid, "a diagnosis is too long");
     if (opinion.classes.size() > kQuestionsMax) {
       return invalid("an opinion answers a question twice");

@@ -6,6 +6,7 @@
 #include "core/health/agreement_hints.h"
 #include "core/health/canaries.h"
 #include "core/health/canary_hints.h"
+#include "core/health/diagnoses.h"
 #include "core/health/director_hosts.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
@@ -250,6 +251,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
     const std::vector<ProbeSpec> probes = host_reports ? with_host_probes(service) : service.probes;
     ServiceResults results(state, service);
     const std::vector<std::string> balancers = director_hosts(state, service);
+    const WallTime outage_at = outage_began(state, service.name);
     for (const NodeSpec& spec : service.nodes) {
       const NodeState& node = state.nodes.at(spec.name);
       for (const std::string& member : lookers_of(node)) {
@@ -282,6 +284,9 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
         watch.turn = turn_of(state, node, member);
         if (has_canary(service)) watch.hints = hints_for(state, spec.name);
         if (needs_start_reports(node)) watch.hints.must_prove = true;
+        watch.has_fault = needs_diagnosis(state, node);
+        watch.outage_at = outage_at;
+        watch.hints.in_outage = outage_at.ms != 0;
         if (std::ranges::count(node.observers, member) > 0) {
           watch.agreement = results.hints(spec.name);
         }

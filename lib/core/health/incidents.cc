@@ -6,6 +6,7 @@
 #include "core/health/agreement.h"
 #include "core/health/assignment.h"
 #include "core/health/at_directors.h"
+#include "core/health/diagnoses.h"
 #include "core/health/hangs.h"
 #include "core/health/history.h"
 #include "core/health/host_reports.h"
@@ -527,27 +528,6 @@ bool is_being_restarted(const State& state, const std::string& name) {
       return step.means.does == Does::Restart && step.node == name && step.attempt > 0;
     });
   });
-}
-
-void update_diagnosis(Applying& ap, const std::string& name) {
-  const NodeState& node = std::as_const(ap.state.nodes).at(name);
-  if (ap.state.level < kGateCauses || !node.incident || !is_bad(node.verdict)) return;
-  // A restart makes probes fail too, with errors that explain nothing.
-  const bool takes_response = !is_death(node.cause) && !is_being_restarted(ap.state, name);
-  // The logs of the other parts show only what has followed.
-  const PartSpec* part = failed_part(ap.state, *spec_of(ap.state, name));
-  Diagnosis best;
-  for (const auto& [observer, held] : node.opinions) {
-    if (held.diagnosis.source == Diagnosis::Source::Response && !takes_response) continue;
-    if (part != nullptr && observer != part->host) continue;
-    if (held.diagnosis.rank() > best.rank()) best = held.diagnosis;
-  }
-  Incident& incident = ap.state.incidents.at(*node.incident);
-  const bool is_later_start =
-      best.source == Diagnosis::Source::StartLog && best != incident.diagnosis;
-  if (!is_later_start && best.rank() <= incident.diagnosis.rank()) return;
-  incident.diagnosis = std::move(best);
-  keep_evidence(ap.state, incident.id, "", {{"error", incident.diagnosis.line + "\n"}});
 }
 
 }  // namespace fettle::core

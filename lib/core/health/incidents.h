@@ -68,7 +68,4 @@ void move_incident(State& state, const NodeState& node, const std::string& servi
 /// An open run has begun to restart the node.
 bool is_being_restarted(const State& state, const std::string& name);
 
-/// Gives the node's open incident the best of its observers' diagnoses.
-void update_diagnosis(Applying& ap, const std::string& name);
-
 }  // namespace fettle::core

@@ -107,7 +107,8 @@ void update_losses(Applying& ap, const std::string& service) {
   if (state.level < kGateOutageWatch) return;
   const Incident* outage = open_outage(state, service);
   const bool is_down = outage != nullptr && outage->verdict == Verdict::Down;
-  if (is_down) keep_user_error(state, outage->id, outage_key(service));
+  if (is_down && state.level < kGateDiagnosis)
+    keep_user_error(state, outage->id, outage_key(service));
   const Texts reported = reported_losses(state, *ap.service(service));
   auto next = state.troubles.lower_bound({.trouble = Trouble::Losses, .service = service});
   while (next != state.troubles.end()) {

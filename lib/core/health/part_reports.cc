@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/health/assignment.h"
+#include "core/health/diagnoses.h"
 #include "core/health/incidents.h"
 #include "core/health/votes.h"
 #include "core/model/unit_name.h"

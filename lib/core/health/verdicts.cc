@@ -9,6 +9,7 @@
 #include "core/health/assignment.h"
 #include "core/health/canaries.h"
 #include "core/health/canary_hints.h"
+#include "core/health/diagnoses.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
@@ -299,13 +300,16 @@ void conclude(Applying& ap, const ServiceSpec& service, const std::string& name,
   const bool was_planned = is_planned_stop(node);
   const Verdict before = was_planned ? Verdict::Unknown : node.verdict;
   const std::uint64_t life = node.start.life;
+  const bool had_fault = needs_diagnosis(ap.state, node);
   follow_start(ap, service, name, verdict);
   update_planned_stop(ap, service, name, verdict, whole.passed, life != node.start.life);
   if (is_planned_stop(node)) {
+    ap.watches_changed = ap.watches_changed || had_fault;
     return record(ap, name, node, verdict, planned_reason(node, verdict, ap.state.level));
   }
   record(ap, name, node, verdict,
          keeps_reason && !was_planned ? node.reason : reason_of(ap, name, node, whole.worst));
+  ap.watches_changed = ap.watches_changed || needs_diagnosis(ap.state, node) != had_fault;
   if (before != verdict) verdict_changed(ap, name, before);
 }
 

@@ -186,5 +186,7 @@ inline constexpr std::uint32_t kGateOperatorStop = 7;
 inline constexpr std::uint32_t kGateOrdinaryStarts = 7;
 /// `fettle maintain --host` (repair/host_maintenance.h).
 inline constexpr std::uint32_t kGateHostMaintenance = 7;
+/// A diagnosis precedes the first alert of a fault or an outage (health/diagnoses.h).
+inline constexpr std::uint32_t kGateDiagnosis = 7;
 
 }  // namespace fettle::core

@@ -9,7 +9,12 @@
 namespace fettle::core {
 namespace {
 
+/// Whether a restart can end it.
+enum class Cure : std::uint8_t { Curable, Lasting };
+
 struct KnownError {
+  const char* kind;
+  Cure cure;
   const char* pattern;
   const char* cause;
   const char* advice;
@@ -18,30 +23,38 @@ struct KnownError {
 // An error stands before those that it can cause: a rank without memory makes NCCL fail.
 constexpr std::array kKnownErrors{
     KnownError{
+        kCommandLineKind, Cure::Lasting,
         "unrecognized arguments|error: argument |error: invalid argument:|error: unknown "
         "argument|error while handling argument|error: invalid parameter for argument|unknown "
         "flag:|flag provided but not defined|error: unexpected argument|the following arguments "
         "are required|error: invalid value*--|error: ambiguous option",
         "the engine rejects its command line", "correct the flag; an update may have changed it."},
-    KnownError{"/dev/shm*no space left|no space left*/dev/shm|error while creating shared memory "
+    KnownError{"shared_memory", Cure::Lasting,
+               "/dev/shm*no space left|no space left*/dev/shm|error while creating shared memory "
                "segment|insufficient shared memory|insufficient space in /dev/shm",
                "the shared memory is too small",
                "enlarge /dev/shm; a container needs `--shm-size` or `--ipc=host`."},
-    KnownError{"no space left on device|disk quota exceeded|not enough space on the disk",
+    KnownError{"disk", Cure::Lasting,
+               "no space left on device|disk quota exceeded|not enough space on the disk",
                "a disk is full", "free some space; `df -h` shows where."},
-    KnownError{"address already in use|eaddrinuse|port is already allocated|only one usage of each "
+    KnownError{"port", Cure::Curable,
+               "address already in use|eaddrinuse|port is already allocated|only one usage of each "
                "socket address",
                "its port is taken",
                "end the process that `ss -ltnp` shows there, or change the port."},
-    KnownError{"couldn't bind http server socket|couldn't bind to server socket",
+    KnownError{"port", Cure::Curable,
+               "couldn't bind http server socket|couldn't bind to server socket",
                "its port is taken, or its address is not this host's",
                "check `ss -ltnp`, and its `--host`."},
-    KnownError{"gatedrepoerror|gated repo|access to model * is restricted", "the model is gated",
+    KnownError{"model_access", Cure::Lasting,
+               "gatedrepoerror|gated repo|access to model * is restricted", "the model is gated",
                "accept its licence, and give the engine a valid HF_TOKEN."},
-    KnownError{"401 client error*huggingface|403 client error*huggingface|repositorynotfounderror",
+    KnownError{"model_access", Cure::Lasting,
+               "401 client error*huggingface|403 client error*huggingface|repositorynotfounderror",
                "the model's repository is missing or closed",
                "check the model's name, and the engine's HF_TOKEN."},
     KnownError{
+        "model_missing", Cure::Lasting,
         "failed to open gguf file|failed to open*.gguf|hfvalidationerror|repo id must |is not a "
         "local folder and is not a valid model|invalid repository id or local directory|does not "
         "appear to have a file named|localentrynotfounderror|cannot find any model weights|model "
@@ -49,28 +62,32 @@ constexpr std::array kKnownErrors{
         "the model is missing or cannot be opened",
         "check its name or path, its mount and its permissions."},
     KnownError{
+        "driver", Cure::Lasting,
         "driver/library version mismatch|driver version is insufficient|driver on your system is "
         "too old|unsupported display driver|forward compatibility was attempted|ptx was compiled "
         "with an unsupported toolchain|unsatisfied condition: cuda",
         "the GPU's driver does not match its libraries",
         "reboot if the driver was updated; otherwise install a driver that fits the engine's "
         "CUDA."},
-    KnownError{"no kernel image is available|invalid device "
+    KnownError{"gpu_unsupported", Cure::Lasting,
+               "no kernel image is available|invalid device "
                "function|hiperrornobinaryforgpu|tensilelibrary*for gpu arch|is not compatible with "
                "the current pytorch installation",
                "the engine was not built for this GPU",
                "install a build for the GPU's architecture."},
-    KnownError{"fallen off the bus|gpu is lost|no cuda-capable "
+    KnownError{"gpu_missing", Cure::Curable,
+               "fallen off the bus|gpu is lost|no cuda-capable "
                "device|no cuda gpus are available|no hip gpus are available|no rocm-capable "
                "device|unable to determine the device handle|uncorrectable ecc|gpu hang",
                "the GPU is lost or not visible",
                "check the kernel's log and the engine's access to the device; a lost GPU needs a "
                "reset or a reboot."},
-    KnownError{"devicelost|device_lost|device lost",
+    KnownError{"gpu_lost", Cure::Curable, "devicelost|device_lost|device lost",
                "the engine lost its GPU, as after a timeout of the driver",
                "if it recurs, lower the batch size and check the kernel's log; reset the GPU only "
                "if no start succeeds."},
     KnownError{
+        kGpuMemoryKind, Cure::Curable,
         "cuda out of memory|hip out of memory|xpu out of memory|cuda error: out of memory|hip "
         "error: out of memory|rocm error: out of memory|cuda failure*out of memory|cudamalloc "
         "failed: out of "
@@ -78,45 +95,59 @@ constexpr std::array kKnownErrors{
         "alloc_failed|free memory on device*less than|no available memory for the cache blocks|to "
         "allocate cuda0 buffer|to allocate rocm0 buffer|increase "
         "--mem-fraction-static|insufficient vram",
-        kGpuMemoryCause, "free the GPU, or lower the model's size, context or batch."},
-    KnownError{"larger than the available kv cache|that can be stored in kv cache",
+        "the GPU ran out of memory", "free the GPU, or lower the model's size, context or batch."},
+    KnownError{"context", Cure::Lasting,
+               "larger than the available kv cache|that can be stored in kv cache",
                "the context does not fit into the memory for the cache",
                "lower --max-model-len, or give the engine more memory."},
     KnownError{
+        kHostMemoryKind, Cure::Curable,
         "requires more system memory|std::bad_alloc|cannot allocate memory|can't allocate "
         "memory|killed for lack of memory|out of memory: killed process|node running low on "
         "memory|to allocate cpu buffer|cpu_buffer*failed to allocate|malloc: insufficient memory",
         "the host ran out of memory",
         "free some, raise the engine's limit, or lower the model's size or context."},
-    KnownError{"error while loading shared libraries|importerror: *cannot open shared "
+    KnownError{"library", Cure::Lasting,
+               "error while loading shared libraries|importerror: *cannot open shared "
                "object|oserror: *cannot open shared object|importerror: *undefined symbol|symbol "
                "lookup error|modulenotfounderror|version `glibc*not found",
                "a library is missing or does not fit the engine",
                "install it, or reinstall the engine with the libraries that it was built for."},
-    KnownError{"unknown model architecture|does not recognize this architecture|model "
+    KnownError{"program_missing", Cure::Lasting,
+               "binary not found|executable file not found|: command not found|cannot run *: no "
+               "such file|fork/exec *: no such file|exec: *: not found|exec *: no such file",
+               "a program that the engine needs was not found",
+               "check its path, or reinstall the engine; an update may be incomplete."},
+    KnownError{"model_unsupported", Cure::Lasting,
+               "unknown model architecture|does not recognize this architecture|model "
                "architectures*are not supported|unknown projector type|unknown pre-tokenizer "
                "type|requires a newer version of ollama|not supported by your version of ollama",
                "the engine does not know this kind of model",
                "update the engine; the model may be newer than it."},
-    KnownError{"missing tensor '|wrong number of tensors|data is not within the file bounds|error "
+    KnownError{"model_damaged", Cure::Lasting,
+               "missing tensor '|wrong number of tensors|data is not within the file bounds|error "
                "while deserializing header",
                "the model's file is damaged or does not fit the engine",
                "download the model again, or update the engine."},
-    KnownError{"corrupted compilation artifact|failed to get the hash of the compiled graph|error: "
+    KnownError{"compile_cache", Cure::Lasting,
+               "corrupted compilation artifact|failed to get the hash of the compiled graph|error: "
                "*torch_compile_cache|error: */torchinductor_|error: */.triton/cache",
                "the compile cache may be damaged or out of date",
                "remove it and start again: ~/.cache/vllm/torch_compile_cache, ~/.triton/cache or "
                "/tmp/torchinductor_USER."},
-    KnownError{"illegal memory access|device-side assert triggered|unspecified launch failure|cuda "
+    KnownError{kFatalGpuKind, Cure::Curable,
+               "illegal memory access|device-side assert triggered|unspecified launch failure|cuda "
                "error: misaligned address|cuda error: an illegal instruction|launch timed out and "
                "was terminated|cublas_status_execution_failed|memory access fault by gpu",
-               kFatalGpuCause,
+               "a fatal GPU error has made the process unusable",
                "only a restart helps. If it recurs, look for the request that causes it, and for "
                "an Xid in the kernel's log."},
-    KnownError{"context size has been exceeded|failed to find free space in the kv cache",
+    KnownError{"context", Cure::Curable,
+               "context size has been exceeded|failed to find free space in the kv cache",
                "the running requests do not fit into the context together",
                "raise --ctx-size, or lower --parallel."},
-    KnownError{"nccl "
+    KnownError{"nccl", Cure::Curable,
+               "nccl "
                "error|ncclsystemerror|ncclinternalerror|ncclremoteerror|ncclunhandledcudaerror|"
                "watchdog caught collective operation timeout",
                "NCCL failed between the GPUs",
@@ -143,9 +174,13 @@ Diagnosis diagnose(Diagnosis::Source source, const std::string& line, const Text
   if (const auto error = own_error(lower, own); error != own.end()) {
     found.cause = shortened("an error matches `" + error->first + "`", Diagnosis::kTextBytesMax);
     found.advice = shortened(error->second, Diagnosis::kTextBytesMax);
+    found.kind = kOwnErrorKind;
   } else if (const auto rank = rank_of_error(lower, {})) {
-    found.cause = kKnownErrors.at(*rank - 1).cause;
-    found.advice = kKnownErrors.at(*rank - 1).advice;
+    const KnownError& known = kKnownErrors.at(*rank - 1);
+    found.cause = known.cause;
+    found.advice = known.advice;
+    found.kind = known.kind;
+    found.is_lasting = known.cure == Cure::Lasting;
   }
   return found;
 }

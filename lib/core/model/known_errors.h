@@ -8,8 +8,16 @@
 
 namespace fettle::core {
 
-inline constexpr const char* kGpuMemoryCause = "the GPU ran out of memory";
-inline constexpr const char* kFatalGpuCause = "a fatal GPU error has made the process unusable";
+/// Some values of Diagnosis::kind.
+inline constexpr const char* kGpuMemoryKind = "gpu_memory";
+inline constexpr const char* kHostMemoryKind = "host_memory";
+inline constexpr const char* kKilledKind = "killed";
+inline constexpr const char* kFatalGpuKind = "gpu_error";
+inline constexpr const char* kCommandLineKind = "command_line";
+inline constexpr const char* kOwnErrorKind = "own";
+
+/// A lack of memory of any kind.
+inline bool is_memory_kind(std::string_view kind) { return kind.ends_with("memory"); }
 
 /// Of several known errors in one log, the lowest rank explains the others. `own`: the service's
 /// `errors`, which come first. Nothing: the line, in lower case, is no known error.

@@ -48,6 +48,8 @@ struct CanaryHints {
     Checked  // by gateways, whose hosts send a canary if a response looks wrong
   };
   Users users = Users::Unknown;
+  /// Its service has an outage: the canary may load a model at which a user has just failed.
+  bool in_outage = false;
   friend bool operator==(const CanaryHints&, const CanaryHints&) = default;
 };
 constexpr CanaryHints::Users enum_last(CanaryHints::Users /*any*/) {

@@ -16,6 +16,7 @@
 #include "core/model/firing.h"
 #include "core/model/host_report.h"
 #include "core/model/model.h"
+#include "core/model/process_ends.h"
 #include "core/model/process_sample.h"
 #include "core/model/request_kind.h"
 #include "core/model/spec/gateway_watch.h"
@@ -80,6 +81,7 @@ struct Sample {
   std::vector<ProcessSample> processes{};  // of the probe `process`: those since its last sample
   /// Of a canary with BadBody: the node accepted the request, and its stream failed.
   bool broken_stream = false;
+  ProcessEnds ends{};  // of the probe `process`
 };
 
 /// One observer's answer to one question about one node.
@@ -141,6 +143,8 @@ struct Watch {
   HangSettings hangs{};
   SharedWorkByHost elsewhere{};  // of the service's load balancers on other hosts
   PartsWatch other_parts{};
+  bool has_fault = false;  // by its verdict, and no planned stop explains that
+  WallTime outage_at{};    // the first failure of its service's present outage; zero: it has none
 
   /// The node's own host reads its counters at every interval, since it times its hangs by them.
   bool takes_turns_at(const ProbeSpec& probe) const {

@@ -1,5 +1,7 @@
 #include "core/paging/cause_text.h"
 
+#include <cctype>
+
 #include "base/text.h"
 #include "core/health/incidents.h"
 #include "core/health/outage_reports.h"
@@ -11,38 +13,67 @@
 namespace fettle::core {
 namespace {
 
-std::string quotation_of(const Diagnosis& found) {
-  return "Error: \"" + without_mentions(printable(found.line)) + "\"";
+std::string quotation_of(const std::string& error) {
+  return "Error: \"" + without_mentions(printable(error)) + "\"";
 }
 
-/// The output of a failed repair, and a kill by the kernel, are in no log of the node.
-Diagnosis diagnosis_for(const State& state, const Incident& incident) {
-  const Diagnosis& found = incident.diagnosis;
-  const ServiceSpec* service = find_service(state.spec, incident.service);
-  if (found.may_be_quoted() || !found.cause.empty() || service == nullptr ||
-      incident.fault_class == FaultClass::Hardware)
-    return found;
-  const Run* run = repaired_in_vain(state, incident);
-  return diagnose(Diagnosis::Source::ServingLog, run != nullptr ? run->reason : incident.reason,
-                  service->errors);
+std::string sentence_of_clause(std::string clause) {
+  if (!clause.empty())
+    clause.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(clause.front())));
+  return as_sentence(std::move(clause));
+}
+
+/// What has gone wrong, unless only the quotation can say that.
+std::string cause_sentence(const Diagnosis& found) {
+  const bool is_start = found.source == Diagnosis::Source::StartLog;
+  const std::string type = found.type.empty() ? "" : "`" + found.type + "`";
+  if (!found.cause.empty()) {
+    return sentence_of_clause(found.cause +
+                              (is_start && is_memory_kind(found.kind) ? " during the start" : "") +
+                              (type.empty() ? "" : " (" + type + ")"));
+  }
+  // A fault's reason has the ending too, but that of a failed start is in no other sentence.
+  if (is_start) return found.line.empty() ? sentence_of_clause(found.ending) : "";
+  return type.empty() || found.may_be_quoted() ? "" : "The engine failed with " + type + ".";
 }
 
 }  // namespace
 
+Diagnosis diagnosis_of(const State& state, const Incident& incident) {
+  const Diagnosis& found = incident.diagnosis;
+  const ServiceSpec* service = find_service(state.spec, incident.service);
+  if (found.may_be_quoted() || !found.cause.empty() || service == nullptr ||
+      incident.node.empty() || incident.fault_class == FaultClass::Hardware)
+    return found;
+  // The output of a restart command, and a runtime's refusal, are in no log of the node.
+  const Run* run = repaired_in_vain(state, incident);
+  if (run == nullptr) return found;
+  Diagnosis of_repair = diagnose(Diagnosis::Source::ServingLog, run->reason, service->errors);
+  of_repair.line.clear();
+  return of_repair.cause.empty() ? found : combined(found, of_repair);
+}
+
 std::string cause_text(const State& state, const Incident& incident) {
   if (state.level < kGateCauses) return "";
-  if (incident.node.empty())
-    return is_outage(state, incident) && somebody_serves(state, incident.service)
-               ? reported_outage_advice(state, incident.service)
-               : "";
-  return cause_text(diagnosis_for(state, incident));
+  if (!incident.node.empty()) return cause_text(diagnosis_of(state, incident));
+  if (!is_outage(state, incident) || !somebody_serves(state, incident.service)) return "";
+  const std::string advice = reported_outage_advice(state, incident.service);
+  return advice.empty() ? cause_text(incident.diagnosis) : advice;
 }
 
 std::string cause_text(const Diagnosis& found) {
-  std::vector<std::string> sentences;
-  if (!found.cause.empty())
-    sentences = {as_sentence("Cause: " + found.cause), as_sentence("To do: " + found.advice)};
-  if (found.may_be_quoted()) sentences.push_back(quotation_of(found));
+  const std::string& quoted = found.may_be_quoted() ? found.line : found.probe_error;
+  const bool is_withheld = !found.may_be_quoted() && !found.line.empty() && found.cause.empty();
+  // A probe's error seldom adds to a cause from the log.
+  const bool quotes = !quoted.empty() && (found.may_be_quoted() || found.cause.empty());
+  std::vector<std::string> sentences{
+      cause_sentence(found),
+      found.holder,
+      found.changes.empty() ? "" : as_sentence("Since its last good start, " + found.changes),
+      found.advice.empty() ? "" : as_sentence("To do: " + found.advice),
+      is_withheld ? "The incident has the error." : "",
+      quotes ? quotation_of(quoted) : ""};
+  std::erase(sentences, "");
   return joined(sentences, " ");
 }
 
@@ -52,9 +83,10 @@ std::string private_quotation(const State& state, const Alert& alert) {
   if (receiver == state.spec.receivers.end() || !receiver->quote_logs) return "";
   for (const IncidentId id : alert.incidents) {
     const auto incident = state.incidents.find(id);
-    if (incident != state.incidents.end() &&
-        incident->second.diagnosis.source == Diagnosis::Source::ServingLog)
-      return ". " + quotation_of(incident->second.diagnosis);
+    if (incident == state.incidents.end()) continue;
+    const Diagnosis& found = incident->second.diagnosis;
+    if (found.source == Diagnosis::Source::ServingLog && !found.line.empty())
+      return ". " + quotation_of(found.line);
   }
   return "";
 }
@@ -62,7 +94,7 @@ std::string private_quotation(const State& state, const Alert& alert) {
 bool has_untold_cause(const Incident& incident) {
   constexpr std::size_t kCausesToldMax = 4;
   const Diagnosis& found = incident.diagnosis;
-  return (found.may_be_quoted() || !found.cause.empty()) &&
+  return (found.may_be_quoted() || !found.cause.empty() || !found.type.empty()) &&
          incident.told_causes.size() < kCausesToldMax &&
          !incident.told_causes.contains(found.cause);
 }

@@ -1,13 +1,18 @@
-// What alerts and views say of the error behind a node's fault. Pure.
+// What alerts and views say of the cause of a fault or an outage. Pure.
 #pragma once
 
 #include "core/state/state.h"
 
 namespace fettle::core {
 
-/// `Cause: GPU memory ran out. To do: … Error: "…"`; empty: nothing is known that anybody may read.
-std::string cause_text(const State& state, const Incident& incident);
+/// The incident's own, or else what the error of a failed repair shows.
+Diagnosis diagnosis_of(const State& state, const Incident& incident);
+
+/// Sentences that hold no user's text: "The GPU ran out of memory (`torch.OutOfMemoryError`). …
+/// To do: …". Empty: nothing is known.
 std::string cause_text(const Diagnosis& found);
+/// The same for an alert. An outage in which no node serves has none, since its nodes have theirs.
+std::string cause_text(const State& state, const Incident& incident);
 
 /// An error that may hold a user's text, to append to the alert. Empty without `quote_logs`.
 std::string private_quotation(const State& state, const Alert& alert);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "core/health/diagnoses.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
 #include "core/health/outages.h"
@@ -382,7 +383,9 @@ void tell_people(Applying& ap, const std::set<std::string>& services) {
     const Incident* outage = open_outage(ap.state, name);
     const auto was_open = outage == nullptr ? std::nullopt : std::optional(outage->id);
     follow_planned_gap(ap.state, name);
+    const WallTime began = outage_began(ap.state, name);
     update_outage(ap, name);
+    if (outage_began(ap.state, name) != began) follow_outage(ap, name);
     update_losses(ap, name);
     if (was_open) tell_if_bridged(ap, *was_open);
     note_serving(ap, name);
@@ -433,6 +436,8 @@ Time pages_due(const State& state) {
   for (const IncidentRow& incident : state.incidents.rows()) {
     if (incident.resolved) continue;
     at(incident.since + kTimeToAct);
+    const Time searched = incident.since + kDiagnosisWithin;
+    if (searched > state.now && awaits_diagnosis(state, incident.value())) at(searched);
     if (state.level >= kGateNoDeadEnd) at(incident.since + kTimeToLeaveTraffic);
     at(incident.since + state.spec.route.warn_after);
     if (!state.planned_stops.empty()) at(end_of_grace(state, incident.value()));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/health/diagnoses.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
@@ -41,7 +42,7 @@ std::vector<IncidentId> incidents_of(const State& state, const std::string& serv
 /// The all-clear names the cause of a fault that Fettle repairs. A failed start may need an
 /// operator.
 bool has_new_cause(const State& state, const Incident& incident) {
-  return !incident.resolved_at && has_untold_cause(incident) &&
+  return !incident.resolved_at && !incident.node.empty() && has_untold_cause(incident) &&
          (incident.diagnosis.source == Diagnosis::Source::StartLog ||
           mender_of(state, incident) != Mender::Fettle);
 }
@@ -66,6 +67,7 @@ void add_unsaid(const State& state, const Incident& incident, bool few, Unsaid& 
   } else {
     const bool node = !incident.node.empty() && !need.starting;
     due = due || (few && node && !serves(state, incident.node));
+    due = due && !awaits_diagnosis(state, incident);
     unsaid.fresh.push_back(incident.id);
   }
   const bool nobody = incident.node.empty() && incident.verdict == Verdict::Down;

@@ -274,6 +274,7 @@ void fields(Archive& ar, CanaryHints& v) {
   since(ar, kGateHostReports, v.has_work);
   since(ar, kGateSafeChecks, v.paused);
   since(ar, kGateFootprint, v.may_skip, v.users);
+  since(ar, kGateDiagnosis, v.in_outage);
 }
 template <typename Archive>
 void fields(Archive& ar, Watch& v) {
@@ -288,6 +289,7 @@ void fields(Archive& ar, Watch& v) {
   since(ar, kGateActivity, v.hangs);
   since(ar, kGateSharedWork, v.elsewhere);
   since(ar, kGateParts, v.other_parts);
+  since(ar, kGateDiagnosis, v.has_fault, v.outage_at);
 }
 template <typename Archive>
 void fields(Archive& ar, Outlier& v) {

@@ -64,7 +64,7 @@ TEST(Outages, TheAlertHasTheTablesWordsAndTheIncidentUsersErrorUpToAQuotation) {
   ToldStory story(story_spec({"a"}));
   reports(story, outage_facts("chat", record, judge, {}, now));
   const std::string& text = story.heard.at(0).alert.text;
-  EXPECT_TRUE(text.contains("status 500. Cause: the GPU ran out of memory")) << text;
+  EXPECT_TRUE(text.contains("status 500. The GPU ran out of memory")) << text;
   EXPECT_FALSE(text.contains("cudaMalloc")) << text;
   EXPECT_EQ(story.last_incident().evidence.at("error"), "cudaMalloc failed: out of memory at\n");
 }

@@ -84,7 +84,7 @@ story('a bridged crash is a notice, and a failed start an alert with its cause',
   crash();
   await up.until('the notice comes', () => heard.length > 0);
   assert.equal(heard[0].headers.priority, 'low', heard[0].body);
-  assert.match(heard[0].body, /crashed: .* serves again .* Cause: the GPU ran out/);
+  assert.match(heard[0].body, /crashed: .* serves again .* The GPU ran out/);
   assert.doesNotMatch(heard[0].body, /diary/);
   const [, incident] = /fettle incidents (\d+)/.exec(heard[0].body);
   await eventually(async () => assert.match(await user.fettle(0, ['incidents', incident]), /error:\n.*near a diary/));

@@ -130,12 +130,12 @@ test("a hung runner is replaced, and Ollama's other model loses nothing", { skip
 
 /** [further arguments, what the alert must say, a command before it]. The port is taken where the cause says so. */
 const FAILED_STARTS = {
-  llamacpp: [['--no-such-flag', /Cause: the engine rejects.*no-such-flag/], ['-m /gone.gguf', /Cause: the model is missing.*gone/],
-    ['', /Cause: its port is taken/], ['-c 100000000 -np 1', /Cause: the host ran out/, 'ulimit -v 4000000'],
-    ['-m /etc/passwd', /^(?!.*Cause).*Error: ".*magic/]],
-  ollama: [['--no-such-flag', /Cause: the engine rejects.*no-such-flag/], ['', /Cause: its port is taken/]],
-  vllm: [['--no-such-flag', /Cause: the engine rejects.*no-such-flag/], ['', /Cause: its port is taken/],
-    ['--tokenizer /no/such/model', /Cause: the model is missing/], ['--max-model-len 99999999', /^(?!.*Cause).*Error: ".*max_model_len/]],
+  llamacpp: [['--no-such-flag', /The engine rejects.*no-such-flag/], ['-m /gone.gguf', /The model is missing.*gone/],
+    ['', /Its port is taken/], ['-c 100000000 -np 1', /The host ran out/, 'ulimit -v 4000000'],
+    ['-m /etc/passwd', /^(?!.*To do: (?!read)).*Error: ".*magic/]],
+  ollama: [['--no-such-flag', /The engine rejects.*no-such-flag/], ['', /Its port is taken/]],
+  vllm: [['--no-such-flag', /The engine rejects.*no-such-flag/], ['', /Its port is taken/],
+    ['--tokenizer /no/such/model', /The model is missing/], ['--max-model-len 99999999', /^(?!.*To do: (?!read)).*Error: ".*max_model_len/]],
 };
 
 /** A stand-in serves first, and the real engine takes its place at the restart. */

@@ -42,7 +42,7 @@ story(
       assert.match(
           await user.fettle(3, ['why']), /^Your `fettle up` does not run.*exit code 7.*out of memory/);
       await hears(
-          receiver, /^critical inference on .*exit code 7. Cause: the GPU ran out of memory.*$/);
+          receiver, /^critical inference on .*exit code 7. The GPU ran out of memory.*$/);
       write(user, `exec ${engine(await freePort())}`);
       for (const signal of ['SIGHUP', 'SIGKILL', 'SIGTERM']) {
         const up = await run();
