@@ -63,7 +63,8 @@ class CommandRuntime final : public Runtime {
         if (main != 0) pids.push_back(main);
         UnitReading reading{.processes = io::look_at(pids)};
         if (!unit.empty())
-          std::tie(reading.log, reading.started) = io::journal_tail(unit, tail.lines, tail.since);
+          std::tie(reading.log, reading.started) =
+              io::journal_tail(unit, tail.lines, tail.since, tail.until);
         return reading;
       };
       reading_.answer_from(files_, loop_, work, host_is_busy());

@@ -169,11 +169,11 @@ class ContainerRuntime final : public Runtime {
 
   /// Lines with whole prompts may exceed the bound of a response. Then fewer are read.
   void read_log(const io::Container& container, LogTail tail) {
-    read_.log(tail.lines, tail.since,
+    read_.log(tail.lines, tail.since, tail.until,
               [this, container, tail](const Result<std::vector<std::string>>& log) {
                 constexpr std::size_t kFewLines = 60;
                 if (!log && log.error().code == Code::Corrupt && tail.lines > kFewLines) {
-                  return read_log(container, {kFewLines, tail.since});
+                  return read_log(container, {kFewLines, tail.since, tail.until});
                 }
                 // Some logging drivers cannot be read back.
                 read_processes(container, log ? *log : std::vector{"no log: " + log.error().what});

@@ -1,11 +1,15 @@
 #include "actions/error_line.h"
 
 #include <algorithm>
-#include <ranges>
+#include <array>
+#include <csignal>
+#include <limits>
+#include <tuple>
 
-#include "actions/evidence_text.h"
+#include "actions/log_errors.h"
 #include "base/text.h"
-#include "core/act/confidences.h"
+#include "core/detect/process_exit.h"
+#include "core/model/error_text.h"
 #include "core/model/known_errors.h"
 #include "core/model/line_pattern.h"
 
@@ -13,113 +17,123 @@ namespace fettle::actions {
 namespace error_line {
 namespace {
 
-using core::line_matches;
+using core::Diagnosis;
+using core::ExitCause;
+using Form = LoggedError::Form;
 
-/// How well a line explains a failure, the best first.
-enum class Kind : std::uint8_t { Known, Error, Complaint, Summary, Traceback, Ordinary };
+constexpr const char* kWorkerKind = "worker";
 
-constexpr const char* kServed =
-    "application startup complete|listening on |: model loaded|post /|received request|added "
-    "request";
-constexpr const char* kHarmless =
-    "ggml_cuda_init:|failed to mlock|pinned memory|warning: |warning - |falling "
-    "back|retrying|http/1.1\"|[gin]|nccl info|systemd[|exception ignored|failed to fit "
-    "params|failed to import";
-constexpr const char* kTraceback =
-    "traceback (most recent|file \"*\", line |^^^|~~~|raise |the above exception|frame #|exception "
-    "raised from| 0x0000";
-constexpr const char* kSummaries =
-    "root cause|failed to start|exiting due to|failed to load model|died "
-    "unexpectedly|enginedeaderror|shardcannotstart|exit status |exit "
-    "code|cancellederror|keyboardinterrupt|encountered a fatal error|hit an exception|error "
-    "output|initialization failed|terminate called|error executing method|validation error* for ";
-constexpr const char* kErrors =
-    "error: |exception: |assertionerror|error loading model|ggml_assert|panic: |panicked "
-    "at|what():|error=\"|error while |  value error, ";
-constexpr const char* kComplaints =
-    "error|fatal|failed|cannot |could not |couldn't |unable to |invalid |not found|no such "
-    "file|permission denied|segmentation fault|sigsegv|sigill|illegal instruction|with "
-    "signal|unknown |unsupported |not supported";
-
-bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::count(words, word) > 0;
-}
-
-struct Message {
-  std::string text;
-  bool is_minor = false;  // by its log level
-  bool is_major = false;
+/// What the form of an unknown error says.
+struct Crash {
+  const char* pattern;
+  const char* kind;
+  const char* cause;
 };
+constexpr std::array kCrashes{
+    Crash{"ggml_assert|assertion *failed|failed assertion|check failed: ", "assertion",
+          "an assertion in the engine failed"},
+    Crash{"panicked at|panic: |panic serving|fatal error: ", "panic", "the engine panicked"},
+    Crash{"terminate called", "exception", "an uncaught C++ exception aborted the engine"},
+    Crash{"segmentation fault|sigsegv", "segfault", "the engine had a segmentation fault"},
+    Crash{"sigbus|bus error", "abort", "the engine had a bus error (SIGBUS)"},
+    Crash{"sigabrt|error: aborted|double free|): invalid pointer", "abort", "the engine aborted"}};
 
-/// Drops what loggers put in front: `(Worker pid=7) ERROR 01-05 12:12:01 [core.py:842] `.
-Message message_of(std::string_view line) {
-  Message message;
-  while (!line.empty() && line.front() != ' ') {
-    const bool is_tag = line.front() == '(' || line.front() == '[';
-    const std::size_t end = line.find(' ', is_tag ? line.find_first_of(")]") : 0);
-    const std::string_view word = line.substr(0, end);
-    const bool minor = is_one_of(word, {"INFO", "INFO:", "WARN", "WARNING", "WARNING:", "DEBUG",
-                                        "I", "W", "D", "level=INFO", "level=WARN", "level=DEBUG"});
-    const bool major =
-        is_one_of(word, {"ERROR", "ERROR:", "CRITICAL", "FATAL", "E", "level=ERROR"});
-    const bool is_stamp = word.find_first_not_of("0123456789-:./,+TZ") == std::string_view::npos ||
-                          word.starts_with("time=") || word.starts_with("source=") ||
-                          word.ends_with(']');
-    if (!is_tag && !minor && !major && !is_stamp) break;
-    message.is_minor = message.is_minor || minor;
-    message.is_major = message.is_major || major;
-    line.remove_prefix(end == std::string_view::npos ? line.size() : end + 1);
-    if (word.ends_with(':') || (is_stamp && !word.ends_with(']')))
-      line.remove_prefix(std::min(line.find_first_not_of(' '), line.size()));
-  }
-  message.text = line;
-  return message;
+void name_crash(Diagnosis& found, const std::string& text) {
+  const std::string lower = lower_case(core::searchable_part(found.source, text));
+  const auto* crash = std::ranges::find_if(
+      kCrashes, [&](const Crash& one) { return core::line_matches(one.pattern, lower); });
+  if (crash == kCrashes.end()) return;
+  found.kind = crash->kind;
+  found.cause = crash->cause;
 }
 
-/// With the rank of a known error.
-std::pair<Kind, std::size_t> weigh(const Message& message, const core::Texts& own) {
-  const std::string text = lower_case(message.text);
-  if (line_matches(kTraceback, text) && !text.contains("error=\"")) return {Kind::Traceback, 0};
-  const bool is_error = line_matches(kErrors, text);
-  const auto rank = core::rank_of_error(text, own);
-  // Ollama logs the error of a load at the level INFO.
-  const bool is_minor = message.is_minor && !(rank && text.contains("error=\""));
-  if (rank != 0U && (is_minor || line_matches(kHarmless, text))) return {Kind::Ordinary, 0};
-  if (rank) return {Kind::Known, *rank};
-  if (text.empty() || (text.starts_with("  ") && !is_error)) return {Kind::Traceback, 0};
-  if (line_matches(kSummaries, text)) return {Kind::Summary, 0};
-  if (is_error) return {Kind::Error, 0};
-  if (line_matches(kComplaints, text)) return {Kind::Complaint, 0};
-  return {message.is_major ? Kind::Summary : Kind::Ordinary, 0};
+/// `terminate called after throwing an instance of 'c10::DistBackendError'`.
+std::string thrown_type(const std::string& text) {
+  constexpr std::string_view kBefore = "terminate called after throwing an instance of '";
+  if (!text.starts_with(kBefore)) return "";
+  const std::size_t end = text.find('\'', kBefore.size());
+  return core::exception_type(text.substr(kBefore.size(), end - kBefore.size()));
+}
+
+bool reports_dead_worker(const LoggedError& error) {
+  return core::line_matches("died unexpectedly|runner*terminated",
+                            lower_case(core::own_words(error.text).text));
+}
+
+/// A known error explains the others. Otherwise the first exception does, of which later ones are
+/// the consequences.
+Diagnosis deciding_error(const std::vector<LoggedError>& errors, Diagnosis::Source source,
+                         const core::Texts& own) {
+  const auto deciding = std::ranges::min_element(errors, {}, [](const LoggedError& one) {
+    const bool has_type = !core::exception_type(one.text).empty();
+    const bool is_thrown = one.form == Form::Exception;
+    // Of a crash only the form has a name, and that says more than `queue.Empty`.
+    return std::tuple(one.rank.value_or(std::numeric_limits<std::size_t>::max()),
+                      -static_cast<int>(one.form),
+                      !has_type && (!is_thrown || !one.text.contains(' ')));
+  });
+  if (deciding == errors.end()) return {};
+  Diagnosis found = core::diagnose_error(source, deciding->text, own);
+  if (found.type.empty()) found.type = thrown_type(deciding->text);
+  if (deciding->form == Form::Consequence) found.type.clear();
+  if (!found.cause.empty() || !found.type.empty()) return found;
+  if (deciding->form == Form::Exception) name_crash(found, deciding->text);
+  if (deciding->form == Form::Consequence && std::ranges::any_of(errors, reports_dead_worker)) {
+    found.kind = kWorkerKind;
+    found.cause = "a process of the engine has died";
+  }
+  return found;
+}
+
+/// A shell reports a signal as an exit code.
+int signal_of(const ExitCause& exit) {
+  constexpr int kSignalled = 128;
+  if (exit.kind == ExitCause::Kind::Code) return std::max(exit.number - kSignalled, 0);
+  return exit.kind == ExitCause::Kind::Signal ? exit.number : 0;
+}
+
+/// The errors that can have led to that exit.
+std::vector<LoggedError> errors_before(const ExitCause& exit, LogErrors log) {
+  constexpr std::size_t kSurvivedAfter = 5;
+  const int signal = signal_of(exit);
+  if (log.are_fatal) return std::move(log.errors);
+  if (signal == SIGKILL || signal == SIGTERM || log.entries_after >= kSurvivedAfter) {
+    std::erase_if(log.errors, [](const LoggedError& one) { return one.rank != 0U; });
+  }
+  if (log.after_echo && exit.kind == ExitCause::Kind::Code && exit.number != 0 && signal == 0)
+    return {*log.after_echo};
+  return std::move(log.errors);
 }
 
 }  // namespace
 }  // namespace error_line
 
 core::Diagnosis error_in_log(const std::vector<std::string>& lines, bool is_start,
-                             const core::Texts& own) {
+                             const core::Texts& own, const LogEnding& ending) {
   using namespace error_line;
-  // The engine has survived an error that so many ordinary lines follow.
-  constexpr std::size_t kSurvivedAfter = 60;
-  constexpr std::size_t kLineBytesMax = 1024;
-  std::pair<Kind, std::size_t> best{Kind::Summary, 0};
-  std::string text;
-  std::size_t ordinary = 0;
-  for (const std::string& raw : std::views::reverse(lines)) {
-    const std::string line = without_colours(beginning(raw, kLineBytesMax));
-    is_start = is_start && !line_matches(kServed, lower_case(line));
-    if (ordinary >= kSurvivedAfter) continue;
-    const Message message = message_of(core::without_confidences(line));
-    const auto weight = weigh(message, own);
-    if (weight.first != Kind::Traceback)
-      ordinary = weight.first == Kind::Ordinary ? ordinary + 1 : 0;
-    if (weight > best) continue;
-    best = weight;
-    text = message.text.substr(std::min(message.text.find_first_not_of(' '), message.text.size()));
+  const auto source = is_start && !shows_serving(lines) ? Diagnosis::Source::StartLog
+                                                        : Diagnosis::Source::ServingLog;
+  LogErrors log = errors_in_log(lines, source, own);
+  Diagnosis found = deciding_error(
+      ending.exit ? errors_before(*ending.exit, std::move(log)) : log.errors, source, own);
+  if (ending.was_stopped && (found.kind == core::kKilledKind || found.kind == kWorkerKind))
+    found = {};
+  const ExitCause exit = ending.exit.value_or(ExitCause{});
+  if (exit.kind == ExitCause::Kind::OutOfMemory || ending.lost_worker_to_memory) {
+    found = core::diagnose(source, to_string(ExitCause{ExitCause::Kind::OutOfMemory}), {});
+    found.line.clear();
   }
-  using enum core::Diagnosis::Source;
-  return text.empty() ? core::Diagnosis{}
-                      : core::diagnose(is_start ? StartLog : ServingLog, text, own);
+  if (!ending.exit) return found;
+  if (found.cause.empty() && found.type.empty() && signal_of(exit) > 0) {
+    const std::string signal = to_string(ExitCause{ExitCause::Kind::Signal, signal_of(exit)});
+    Diagnosis by_signal = core::diagnose(source, signal, {});
+    if (by_signal.cause.empty()) name_crash(by_signal, signal);
+    by_signal.line = found.line;
+    if (!by_signal.cause.empty()) found = std::move(by_signal);
+  }
+  if (source == Diagnosis::Source::StartLog) found.source = source;
+  if (exit.kind != ExitCause::Kind::Unknown) found.ending = to_string(exit);
+  return found;
 }
 
 }  // namespace fettle::actions

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actions/error_line.h"
+#include "actions/log_errors.h"
 #include "actions/unit_visits.h"
 #include "base/text.h"
 #include "core/act/confidences.h"
@@ -126,7 +127,7 @@ class UnitVisit final : public Door::Visit {
           if (!reading || reading->log.empty()) return note_leftovers(std::move(result));
           const core::Diagnosis error = error_in_log(reading->log, true);
           if (error.may_be_quoted()) result.text += "; its log has: " + error.line;
-          if (error.line.empty())
+          if (error.line.empty() && !shows_serving(reading->log))
             result.text +=
                 "; its log ends with: " + printable(core::without_confidences(reading->log.back()));
           note_leftovers(std::move(result));

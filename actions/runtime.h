@@ -32,6 +32,7 @@ struct UnitReading {
 struct LogTail {
   std::size_t lines = 0;
   core::WallTime since{};  // none is older
+  core::WallTime until{};  // all are older; zero: no bound
 };
 
 class Runtime {

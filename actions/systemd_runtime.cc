@@ -68,7 +68,8 @@ class SystemdRuntime final : public Runtime {
     const auto work = [name = name_, tail] {
       UnitReading reading{.processes = io::processes_of(name)};
       if (tail.lines > 0)
-        std::tie(reading.log, reading.started) = io::journal_tail(name, tail.lines, tail.since);
+        std::tie(reading.log, reading.started) =
+            io::journal_tail(name, tail.lines, tail.since, tail.until);
       return reading;
     };
     reading_.answer_from(files_, loop_, work, host_is_busy());

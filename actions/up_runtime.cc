@@ -28,16 +28,12 @@ class UpRuntime final : public Runtime {
     reading_.begin(kReadWithin, std::move(done), host_is_busy);
     const auto take = [this, tail](const Result<core::UnitFacts>& facts) {
       if (!facts) return reading_.answer(std::unexpected(facts.error()));
-      std::vector<std::string> log;
-      for (const io::LoggedLine& line : reader_->state().log) {
-        if (line.at >= tail.since) log.push_back(line.text);
-      }
-      if (log.size() > tail.lines) log.erase(log.begin(), log.end() - std::ptrdiff_t(tail.lines));
-      const core::WallTime started = reader_->state().started;
-      reader_.reset();
-      const auto work = [log, started, main = static_cast<pid_t>(facts->pid)] {
-        return UnitReading{io::look_at(io::processes_below(io::parent_of(main))), log, "", started};
+      const auto work = [state = reader_->state(), tail, main = static_cast<pid_t>(facts->pid)] {
+        return UnitReading{io::look_at(io::processes_below(io::parent_of(main))),
+                           io::engine_log(state, tail.lines, tail.since, tail.until), "",
+                           state.started};
       };
+      reader_.reset();
       reading_.answer_from(files_, loop_, work, host_is_busy());
     };
     reader_.emplace(loop_, io::EngineLink::inherited_socket(), take);

@@ -7,7 +7,8 @@ namespace fettle::probes {
 const core::WorkRecord& ProbedNode::work() const { return context_.records->of(service_, name_); }
 
 std::string ProbedNode::failing_model(const std::vector<std::string>& models) const {
-  const std::optional<std::uint64_t> hash = work().failing_model(io::Loop::now());
+  const std::optional<std::uint64_t> hash =
+      work().failing_model(io::Loop::now(), hints().in_outage);
   const auto found = std::ranges::find_if(
       models, [&](const std::string& model) { return hash && core::names_model(*hash, model); });
   return found == models.end() ? "" : *found;

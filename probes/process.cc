@@ -158,6 +158,7 @@ class ProcessProbe final : public Probe {
       starts_.note_memory_kill();
     if (ended) ended->is_server = is_server();
     exit_.update(ended, served_);
+    ends_ = {.main_at = ended_at, .main = ended ? ended->cause : core::ExitCause{}};
     take_sample();
   }
 
@@ -303,6 +304,16 @@ class ProcessProbe final : public Probe {
     return report;
   }
 
+  [[nodiscard]] core::ProcessEnds process_ends() const {
+    core::ProcessEnds ends = stopped_ || exit_.fault().empty() ? core::ProcessEnds{} : ends_;
+    for (const auto& part : processes_->parts()) {
+      const core::MemoryKills& kills = part->state().memory_kills;
+      ends.worker_killed_at = std::max(ends.worker_killed_at, kills.worker_killed_at());
+      ends.memory_limit = std::max(ends.memory_limit, kills.limit());
+    }
+    return ends;
+  }
+
   [[nodiscard]] Look current() const {
     if (!processes_) return {Outcome::Nothing, "this member does not read its host"};
     Look look = of_processes();
@@ -313,6 +324,7 @@ class ProcessProbe final : public Probe {
         io::Loop::now() - made_at_ < kFirstSampleWithin)
       look.host.stop = core::StopSign::Awaited;
     look.host.start = starts_.report(*processes_);
+    look.ends = process_ends();
     if (has_several_parts_) look.host.part = part_report();
     if (!host_boot_id().empty()) look.host.start.boot = stable_hash(host_boot_id());
     return look;
@@ -391,6 +403,7 @@ class ProcessProbe final : public Probe {
   bool stopped_ = false;  // on an order
   std::optional<io::BlockingCall> flags_;
   core::ProcessExit exit_;
+  core::ProcessEnds ends_;  // of the main process
   core::ProcessSample last_;
   std::vector<core::ProcessSample> samples_;  // that no probe has reported yet
   bool wants_details_ = false;

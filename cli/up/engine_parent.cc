@@ -26,6 +26,7 @@
 #include "cli/up/user_unit.h"
 #include "core/paging/cause_text.h"
 #include "io/host/engine_link.h"
+#include "io/host/memory_counts.h"
 #include "io/host/proc_files.h"
 #include "io/host/process_stat.h"
 #include "io/loop/files.h"
@@ -115,17 +116,6 @@ pid_t heir_of_script() {
   return heir;
 }
 
-/// As in fettled's alerts. Empty: the log shows none.
-std::string cause_in_log(const std::vector<io::LoggedLine>& log, core::WallTime since,
-                         bool is_start) {
-  std::vector<std::string> lines;
-  for (const io::LoggedLine& line : log) {
-    if (line.at >= since) lines.push_back(line.text);
-  }
-  const std::string text = core::cause_text(actions::error_in_log(lines, is_start));
-  return text.empty() ? "" : " " + text;
-}
-
 class EngineParent {
  public:
   EngineParent(const Settings& settings, io::Descriptor line) : paths_(settings.paths) {
@@ -141,7 +131,11 @@ class EngineParent {
           is_private(paths_.folder))
         std::ignore = open_socket();
     });
-    trial_check_.start_repeating(kTrialCheckEvery, [this] { follow_trial(); });
+    trial_check_.start_repeating(kTrialCheckEvery, [this] {
+      follow_trial();
+      if (!shared_.served || shared_.trial.was_started_last())
+        memory_kills_.sampled(io::Loop::now(), io::read_memory_counts(""), {}, 0);
+    });
     is_to_stay_stopped() ? stay_stopped() : start();
     loop_.run();
     return {};
@@ -297,6 +291,10 @@ class EngineParent {
       return report();
     }
     exit_code_ = exit_code_of(status);
+    memory_kills_.ended(io::Loop::now(), io::read_memory_counts(""));
+    exit_cause_ = memory_kills_.explain(
+        WIFEXITED(status) ? core::ExitCause{core::ExitCause::Kind::Code, exit_code_}
+                          : core::ExitCause{core::ExitCause::Kind::Signal, WTERMSIG(status)});
     facts_.pid = 0;
     facts_.end = WIFEXITED(status) ? "exit code " + std::to_string(exit_code_)
                                    : "killed by signal " + std::to_string(WTERMSIG(status));
@@ -314,14 +312,25 @@ class EngineParent {
     facts_.active = facts_.told_to_stop ? "inactive" : "failed";
     if (then_ == Then::Exit) return exit_with(0);
     if (then_ == Then::Fail && shared_.trial.was_started_last()) {
-      shared_.trial.reject("It ended before it served: " + facts_.end + "." +
-                           cause_in_log(output_.log(), started_, true));
+      shared_.trial.reject("It ended before it served: " + facts_.end + "." + cause_of_end(true));
       then_ = Then::Start;
     }
     if (then_ == Then::Fail) ++shared_.trial.ends;
     if (then_ == Then::Fail && starts_ == 1) check_first_start();
     if (then_ == Then::Start) start();
     report();
+  }
+
+  /// As in fettled's alerts, for a start that fettled does not follow. Empty: nothing is known.
+  [[nodiscard]] std::string cause_of_end(bool is_start) const {
+    const std::vector<std::string> lines = io::engine_log(
+        {.log = output_.log(), .spool = output_.spool()}, actions::kErrorLinesRead, started_, {});
+    core::Diagnosis found = actions::error_in_log(lines, is_start, {}, {.exit = exit_cause_});
+    found.ending.clear();
+    // There is no incident, and `fettle logs` has the error.
+    if (!found.may_be_quoted()) found.line.clear();
+    const std::string text = core::cause_text(found);
+    return text.empty() ? "" : " " + text;
   }
 
   /// fettled restarts no node that has never been healthy. That verdict may be on its way.
@@ -335,7 +344,7 @@ class EngineParent {
                ? " The command must stay in the foreground, or leave its engine running."
                : "");
       output_.say(what);
-      shared_.set_end(what + cause_in_log(output_.log(), started_, !shared_.watched));
+      shared_.set_end(what + cause_of_end(!shared_.watched));
       exit_with(std::max(exit_code_, EXIT_FAILURE));
     });
   }
@@ -369,7 +378,9 @@ class EngineParent {
   std::uint64_t starts_ = 0;
   core::WallTime started_;
   core::Time began_;
-  int exit_code_ = 0;                                          // of the last main process
+  int exit_code_ = 0;           // of the last main process
+  core::ExitCause exit_cause_;  // the same
+  core::MemoryKills memory_kills_;
   SharedTrial::Phase trial_phase_ = SharedTrial::Phase::None;  // as seen last
   Then then_ = Then::Fail;
   core::Time kill_at_ = core::kNever;  // kNever: no stop is under way

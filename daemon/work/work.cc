@@ -61,9 +61,12 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_, records_}),
-      causes_(host_, parser, performer_.door(), config_.allow,
-              std::bind_front(&Observer::diagnose, &observer_),
-              std::bind_front(&Observer::gpu_failed, &observer_)),
+      causes_(host_, parser, performer_.door(), config_.allow, *records_,
+              {std::bind_front(&Observer::diagnose, &observer_),
+               std::bind_front(&Observer::gpu_failed, &observer_),
+               [this](const std::string& node) {
+                 observer_.hurry(node, core::LookTimes::kCanaryGap, core::kCanary);
+               }}),
       triggers_(host_, *records_, config_.allow, std::bind_front(&Observer::fire, &observer_)),
       traffic_(director_context(), config_.self),
       directors_(director_context(), std::bind_front(&Work::ask_for_directors, this),
@@ -103,8 +106,10 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
     return spec::unlisted_parts(roles, listed);
   };
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
-  performer_.replace_runners_by(
-      std::bind_front(probes::replace_runner, std::ref(observer_.probe_context())));
+  performer_.replace_runners_by([this](core::RunnerOrder order, core::RunnerOrder::Done done) {
+    causes_.ends_process_of(order.node);
+    return probes::replace_runner(observer_.probe_context(), std::move(order), std::move(done));
+  });
   performer_.use_kept_events(
       [this](const std::string& id) { return host_.containers()->events_of(id); });
   performer_.use_gpu_reader(

@@ -155,9 +155,10 @@ class Gpus::Reader {
         return name == std::to_string(gpu.last.index) || name == gpu.last.uuid;
       };
       if (!gpu.last.processes || (!gpus.empty() && std::ranges::none_of(gpus, is_it))) continue;
-      const auto most = std::ranges::max_element(*gpu.last.processes, {}, &core::GpuProcess::bytes);
-      if (most != gpu.last.processes->end() && most->pid != 0 && most->bytes > 0U) {
-        found.push_back({gpu.last.index, most->pid, most->bytes.value_or(0)});
+      for (const core::GpuProcess& process : *gpu.last.processes) {
+        if (process.pid == 0 || process.bytes.value_or(0) == 0) continue;
+        found.push_back({gpu.last.index, process.pid, process.bytes.value_or(0),
+                         gpu.last.memory_total.value_or(0)});
       }
     }
     std::ranges::sort(found, std::greater{}, &GpuHolder::bytes);

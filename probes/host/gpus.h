@@ -30,6 +30,7 @@ struct GpuHolder {
   std::uint32_t gpu = 0;
   std::int32_t pid = 0;
   std::uint64_t bytes = 0;
+  std::uint64_t of = 0;  // the GPU's memory; 0: not known
 };
 
 class Gpus {

@@ -235,7 +235,8 @@ void PartProcesses::runtime_names(pid_t pid, const std::string& group, ExitCause
   if (pid != 0) return open({.pid = pid, .group = group});
   opening_.reset();
   if (state_.main && state_.main->group == group) cause_ = cause;
-  if (state_.ended && cause_.kind > state_.ended->cause.kind) state_.ended->cause = cause_;
+  if (state_.ended && cause_.kind > state_.ended->cause.kind)
+    state_.ended->cause = state_.memory_kills.explain(cause_);
   if (lives()) pollers_->exits.wake();  // only /proc decides that it has ended
   not_known(core::unit_in_words(unit_) + " has no main process");
 }
@@ -268,20 +269,24 @@ void PartProcesses::open(const Main& main) {
 }
 
 void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProcess>& process,
-                          const io::ProcessGroup& group, io::GroupUsage usage) {
+                          const io::ProcessGroup& group, const io::GroupUsage& usage) {
   opening_.reset();
   if (!outdated_) ask_.stop();
   cause_ = {};
   end_is_held_ = false;
-  state_ = {.settled = true, .main = main, .usage = std::move(usage)};
+  state_ = {.settled = true, .main = main};
+  take_usage(usage);
   if (!may_have_heir_ || !start_began_) start_began_ = process->began();
   state_.main->began = *start_began_;
-  polling_ = pollers_->exits.add([this, process, last = std::pair(Life::Alive, 0)]() mutable {
-    const Life life = process->poll();
-    const std::pair now(life, process->wait_status());
-    if (life == Life::Alive || std::exchange(last, now) == now) return OnLoop{};
-    return OnLoop([this, now] { ends(now.first == Life::Gone, now.second); });
-  });
+  polling_ =
+      pollers_->exits.add([this, process, group, last = std::pair(Life::Alive, 0)]() mutable {
+        const Life life = process->poll();
+        const std::pair now(life, process->wait_status());
+        if (life == Life::Alive || std::exchange(last, now) == now) return OnLoop{};
+        return OnLoop([this, now, counts = group.memory_counts()] {
+          ends(now.first == Life::Gone, now.second, counts);
+        });
+      });
   included_ = {};
   sample(group);
   changed_();
@@ -296,12 +301,18 @@ void PartProcesses::sample(io::ProcessGroup group) {
     if (wanted) reading.activity = traffic.read(reading.pids, port, reading.container_main);
     if (!wanted) traffic = {};
     return [this, group, usage = std::move(reading)] {
-      state_.usage = usage;
+      take_usage(usage);
       if (usage.details) state_.devices = usage.details->devices;
       follow_container(group);
       changed_();
     };
   });
+}
+
+void PartProcesses::take_usage(const io::GroupUsage& usage) {
+  state_.usage = usage;
+  state_.memory_kills.sampled(io::Loop::now(), usage.memory_counts, usage.workers,
+                              usage.memory_bytes - usage.mapped_bytes);
 }
 
 void PartProcesses::follow_container(const io::ProcessGroup& group) {
@@ -315,7 +326,8 @@ void PartProcesses::follow_container(const io::ProcessGroup& group) {
   if (std::exchange(included_, found) != found) sample(group);
 }
 
-void PartProcesses::ends(bool gone, int wait_status) {
+void PartProcesses::ends(bool gone, int wait_status,
+                         const std::optional<core::MemoryCounts>& counts) {
   // A script under `fettle up` may end and leave its engine running. Its parent reports which.
   end_is_held_ = may_have_heir_ && wait_status == 0 && !state_.ended;
   if (end_is_held_) return;
@@ -331,6 +343,8 @@ void PartProcesses::ends(bool gone, int wait_status) {
   state_.ended->gone = gone;
   const ExitCause cause = exit_cause(wait_status);
   if (cause.kind > state_.ended->cause.kind) state_.ended->cause = cause;
+  if (counts) state_.memory_kills.ended(state_.ended_at, *counts);
+  state_.ended->cause = state_.memory_kills.explain(state_.ended->cause);
   if (gone) polling_.reset();
   ask();
   changed_();

@@ -54,6 +54,7 @@ class PartProcesses {
     io::GroupUsage usage;     // without PIDs unless the main process lives
     std::string why_unknown;  // while there are no PIDs
     bool blocked = false;     // that is because a right is missing or the runtime hangs
+    core::MemoryKills memory_kills;
     io::OpenDevices devices;  // by the newest details that were read
   };
 
@@ -97,10 +98,12 @@ class PartProcesses {
   void not_known(std::string why, bool blocked = false);
   void open(const Main& main);
   void watch(const Main& main, const std::shared_ptr<io::MainProcess>& process,
-             const io::ProcessGroup& group, io::GroupUsage usage);
+             const io::ProcessGroup& group, const io::GroupUsage& usage);
   void sample(io::ProcessGroup group);
   void follow_container(const io::ProcessGroup& group);
-  void ends(bool gone, int wait_status);
+  void take_usage(const io::GroupUsage& usage);
+  /// `counts`: of that moment; nothing: they were not read.
+  void ends(bool gone, int wait_status, const std::optional<core::MemoryCounts>& counts = {});
 
   HostContext& host_;
   std::string unit_;

@@ -3,6 +3,11 @@
 
 #include <gtest/gtest.h>
 
+#include <filesystem>
+#include <fstream>
+
+#include "core/model/error_text.h"
+
 namespace fettle::actions {
 
 TEST(ErrorLine, IsTheWorkersErrorAndNotWhatFollowsFromIt) {
@@ -72,4 +77,179 @@ TEST(ErrorLine, EachKindHasItsOwnCause) {
   EXPECT_EQ(error_in_log({"Using cache directory: /a/torch_compile_cache/b"}, true).cause, "");
 }
 
+namespace error_line_test {
+
+using Lines = std::vector<std::string>;
+using enum core::ExitCause::Kind;
+
+constexpr const char* kTraceback = "Traceback (most recent call last):";
+constexpr const char* kFrame = "  File \"/srv/a.py\", line 1, in run";
+constexpr const char* kGpuIsFull = "torch.OutOfMemoryError: CUDA out of memory.";
+constexpr const char* kServed = "INFO:     10.0.0.4:5 - \"POST /v1/completions HTTP/1.1\" 200 OK";
+
+/// `kind/type` of a process that has served.
+std::string named(const Lines& log, std::optional<core::ExitCause> exit = std::nullopt) {
+  const core::Diagnosis found = error_in_log(log, false, {}, {.exit = exit});
+  return found.kind + "/" + found.type;
+}
+
+TEST(ErrorLine, OfEachPublicFailureIsNamedAndNoneWrongly) {
+  int files = 0;
+  for (const auto& entry : std::filesystem::directory_iterator("tests/actions/data/failures")) {
+    if (entry.path().extension() != ".log") continue;
+    ++files;
+    core::Texts header;
+    Lines log;
+    std::ifstream file(entry.path());
+    for (std::string line; std::getline(file, line);) {
+      const std::size_t colon = line.find(": ");
+      if (line.starts_with("# ")) header[line.substr(2, colon - 2)] = line.substr(colon + 2);
+      if (!line.starts_with("# ")) log.push_back(line);
+    }
+    LogEnding ending;
+    if (const std::string& ended = header["ended"]; !ended.empty())
+      ending.exit = {ended.starts_with("code") ? Code : Signal,
+                     std::stoi(ended.substr(ended.find(' ')))};
+    const core::Diagnosis found = error_in_log(log, header["start"] == "yes", {}, ending);
+    EXPECT_EQ(found.kind + "/" + found.type, header["kind"] + "/" + header["type"])
+        << entry.path() << ": " << found.line;
+  }
+  EXPECT_EQ(files, 20);
+}
+
+TEST(ErrorLine, IsFoundByItsFormWithoutTheTable) {
+  for (
+      const auto& [log, expected] : std::vector<std::pair<Lines, std::string>>{
+          {{"[rank1]: Traceback (most recent call last):", "[rank1]:   File \"a.py\", line 1, in f",
+            "[rank0]: INFO a step", "[rank1]:     check(\"error: no space left on device\")",
+            "[rank1]: rope.ShapeError: 3 is not 4",
+            "[rank0]: RuntimeError: Connection closed by peer [10.0.0.2]:9"},
+           "/rope.ShapeError"},
+          {{kTraceback, kFrame, "KeyError: 'cache'",
+            "During handling of the above exception, another exception occurred:", kTraceback,
+            kFrame, "ShardError: none is left"},
+           "/ShardError"},
+          {{kTraceback, kFrame, "ShardError: none is left",
+            "The above exception was the direct cause of the following exception:", kTraceback,
+            kFrame, "RuntimeError: the step failed"},
+           "/ShardError"},
+          {{"2026-03-02 08:00:00.100 | ERROR    | app.jobs:run:12 - ShardError: none is left"},
+           "/ShardError"},
+          {{"2026-03-02 08:00:00,100 - app.jobs - ERROR - Job 7 failed: ShardError('x')"},
+           "/ShardError"},
+          {{R"({"level": "error", "msg": "a job failed", "exc_info": "Traceback (most recent call last):\n  File \"a.py\", line 1, in f\nShardError: none"})"},
+           "/ShardError"},
+          {{"panic: runtime error: index out of range [3] with length 3",
+            "goroutine 7 [running]:", "main.step(...)", "\t/src/step.go:12 +0x1d"},
+           "panic/"},
+          {{"thread 'main' panicked at src/a.rs:1:2:",
+            "called `unwrap()` on CUDA_ERROR_OUT_OF_MEMORY"},
+           "gpu_memory/"},
+          {{"terminate called after throwing an instance of 'c10::DistBackendError'",
+            "  what():  the store has gone"},
+           "/DistBackendError"},
+          {{"terminate called after throwing an instance of 'std::out_of_range'",
+            "  what():  vector::at"},
+           "exception/"},
+          {{"engine: src/a.cc:9: int f(): Assertion `n > 0' failed."}, "assertion/"},
+          {{"Exception in thread \"main\" java.lang.OutOfMemoryError: Java heap space",
+            "\tat a.B.c(B.java:1)"},
+           "host_memory/java.lang.OutOfMemoryError"},
+          {{"/tmp/a.c:5:10: fatal error: Python.h: No such file or directory", kTraceback, kFrame,
+            "subprocess.CalledProcessError: Command 'cc' returned non-zero exit status 1."},
+           "/subprocess.CalledProcessError"},
+          {{"[9] [CRITICAL] WORKER TIMEOUT (pid:12)",
+            "[9] [ERROR] Worker (pid:12) was sent SIGKILL! Perhaps out of memory?"},
+           "timeout/"},
+          {{"ERROR 03-02 08:00:00 [a.py:1] Engine core proc died unexpectedly, shutting down.",
+            "vllm.v1.engine.exceptions.EngineDeadError: EngineCore encountered an issue."},
+           "worker/"}}) {
+    EXPECT_EQ(named(log), expected) << log.front();
+  }
+  EXPECT_EQ(error_in_log({"time=1 level=error msg=\"no shard\" err=\"7 is gone\""}, false).line,
+            "no shard: 7 is gone");
+}
+
+TEST(ErrorLine, IsNoWarningAndNoErrorThatWasSurvived) {
+  for (const Lines& log : std::vector<Lines>{
+           {kTraceback, kFrame, kGpuIsFull, kServed},
+           {"WARNING 03-02 08:00:00 [a.py:1] torch.OutOfMemoryError: CUDA out of memory."},
+           {R"({"level":"warn","msg":"CUDA error: out of memory"})"},
+           {kTraceback, kFrame, kGpuIsFull, "Falling back to tiled decoding"},
+           {"Exception ignored in: <function Pool.__del__>", kTraceback, kFrame, "TypeError: x"},
+           {kTraceback, kFrame, "asyncio.exceptions.CancelledError"},
+           {kTraceback, kFrame, "ValueError: too long",
+            "INFO:     10.0.0.4:5 - \"POST /v1/completions HTTP/1.1\" 400 Bad Request"}}) {
+    EXPECT_EQ(named(log), "/") << log.back();
+  }
+  EXPECT_EQ(named({"Exception in thread stats:", kTraceback, kFrame, kGpuIsFull, kServed,
+                   kTraceback, kFrame, "IndexError: 7"}),
+            "/IndexError");
+  EXPECT_EQ(
+      named({"ERROR 03-02 08:00:00 [a.py:1] EngineCore encountered a fatal error.", kTraceback,
+             kFrame, kGpuIsFull, kServed, "EngineDeadError: EngineCore encountered an issue."}),
+      "gpu_memory/torch.OutOfMemoryError")
+      << "a dead engine may begin a stream";
+}
+
+TEST(ErrorLine, OfAStartIsNoFailureOfAPlugInButThatOfAWorker) {
+  Lines log{kTraceback, kFrame, "ModuleNotFoundError: No module named 'extra'"};
+  log.insert(log.end(), 12, "another plug-in is loaded");
+  log.insert(log.end(), {kTraceback, kFrame, "ShardError: none is left"});
+  EXPECT_EQ(error_in_log(log, true).type, "ShardError");
+  log.insert(log.end(), 2, "INFO 03-02 08:00:00 [a.py:1] Another rank has read its weights");
+  log.emplace_back("ERROR 03-02 08:00:01 [a.py:2] Worker 1 died unexpectedly");
+  EXPECT_EQ(error_in_log(log, true).type, "ShardError");
+}
+
+TEST(ErrorLine, IsNoTextOfAUser) {
+  for (const Lines& log : std::vector<Lines>{
+           {"prompt: why DiaryError: CUDA out of memory?"},
+           {"Received request 7: prompt: 'CUDA error: out of memory', n=1"},
+           {"request: {\"messages\": [{\"content\": \"DiaryError: out of memory\"}]}"},
+           {"ERROR:root:cannot split \"DiaryError: CUDA out of memory\""},
+           {R"({"level":"info","msg":"x \"level\":\"error\" DiaryError: CUDA out of memory"})"},
+           {"INFO text: please explain", kTraceback, kFrame, "DiaryError: CUDA out of memory"},
+           {"user: 'please explain", "panic: out of memory", "thanks'"}}) {
+    EXPECT_EQ(named(log), "/") << log.front();
+    EXPECT_EQ(named(log, {{Signal, 9}}), "/") << log.front();
+  }
+  EXPECT_EQ(named({"ValueError: cannot tokenize CUDA out of memory"}), "/ValueError");
+  EXPECT_EQ(named({"RuntimeError: bad input: CUDA out of memory"}), "/RuntimeError");
+  EXPECT_EQ(named({"prompt: hello", kTraceback, kFrame, "IndexError: 7"}, {{Code, 1}}),
+            "/IndexError");
+  EXPECT_EQ(core::diagnose_users_error("no voice 'out of memory'", true, {}).kind, "");
+}
+
+TEST(ErrorLine, ATypeIsOneIdentifierOfAtMost64Characters) {
+  EXPECT_EQ(core::exception_type(std::string(59, 'A') + "Error: x").size(), 64U);
+  EXPECT_EQ(core::exception_type(std::string(60, 'A') + "Error: x"), "");
+  EXPECT_EQ(core::exception_type(std::string(60, 'a') + ".OSError: x"), "OSError");
+  EXPECT_EQ(core::exception_type("Error: my diary"), "");
+}
+
+TEST(ErrorLine, TheEndOfTheProcessDecidesOverItsLog) {
+  const Lines log{kTraceback, kFrame, "IndexError: 7"};
+  EXPECT_EQ(named(log, {{OutOfMemory, 0}}), "host_memory/");
+  EXPECT_EQ(named(log, {{Signal, 9}}), "/");
+  EXPECT_EQ(named({"Scheduler hit an exception: " + log[0], log[1], log[2]}, {{Signal, 9}}),
+            "/IndexError");
+  EXPECT_EQ(named({}, {{Code, 139}}), "segfault/");
+  EXPECT_EQ(named({}, {{Signal, 4}}), "cpu_unsupported/");
+  EXPECT_EQ(error_in_log({"error: signal: killed"}, false, {}, {.was_stopped = true}).kind, "");
+  EXPECT_TRUE(error_in_log({}, true, {}, {.exit = {{Code, 3}}}).needs_operator());
+}
+
+TEST(ErrorLine, OfAStartHasNoValueOfAFlagOrAVariable) {
+  for (const auto& [line, quoted] : core::Texts{
+           {"serve: error: unrecognized arguments: --sise 7 --tag=blue",
+            "serve: error: unrecognized arguments: --sise … --tag=…"},
+           {"error: argument --dtype: invalid choice: 'very blue'",
+            "error: argument --dtype: invalid choice: …"},
+           {"ValueError: TEAM_NAME=blue is unknown", "ValueError: TEAM_NAME=… is unknown"}}) {
+    EXPECT_EQ(error_in_log({line}, true).line, quoted);
+  }
+}
+
+}  // namespace error_line_test
 }  // namespace fettle::actions

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "cli/setup/signs.h"
+#include "core/model/error_text.h"
 #include "core/model/line_pattern.h"
 #include "core/model/template.h"
 #include "core/model/unit_name.h"
@@ -46,8 +47,16 @@ bool run_engine_logs(std::string_view input) {
   }
   lines.erase(lines.begin());
   const core::Diagnosis found = actions::error_in_log(lines, true, own);
-  for (const std::string& text : {found.line, found.cause, found.advice})
-    FETTLE_ASSERT(text.size() <= core::Diagnosis::kTextBytesMax && !has_control(text));
+  const actions::LogEnding crash{.exit = {{core::ExitCause::Kind::Code, 1}}};
+  for (const core::Diagnosis& one : {found, actions::error_in_log(lines, false, own, crash),
+                                     core::diagnose_users_error(std::string(input), true, own)}) {
+    FETTLE_ASSERT(one.longest_text() <= core::Diagnosis::kTextBytesMax);
+    FETTLE_ASSERT(!has_control(one.line + one.cause + one.advice));
+    FETTLE_ASSERT(one.type.size() <= core::kExceptionTypeBytesMax &&
+                  std::ranges::all_of(one.type, [](unsigned char c) {
+                    return std::isalnum(c) != 0 || c == '_' || c == '.';
+                  }));
+  }
   lines.insert(lines.begin(), "INFO: Application startup complete.");
   FETTLE_ASSERT(!actions::error_in_log(lines, true, own).may_be_quoted());
   return !found.line.empty();

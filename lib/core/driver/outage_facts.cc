@@ -6,7 +6,7 @@
 #include "core/act/confidences.h"
 #include "core/health/history.h"
 #include "core/health/outage_reports.h"
-#include "core/model/known_errors.h"
+#include "core/model/error_text.h"
 #include "core/paging/cause_text.h"
 
 namespace fettle::core {
@@ -18,18 +18,9 @@ std::string clause_with_status(const UserHarm& harm) {
   return harm.clause + ", most often with status " + std::to_string(harm.error.status);
 }
 
-std::string cause_of_error(const UserError& error, const Texts& errors) {
-  return error.message.empty()
-             ? ""
-             : cause_text(diagnose(Diagnosis::Source::ServingLog, error.message, errors));
-}
-
-/// A message may repeat a user's text. So it is stored only if different requests got it, and only
-/// up to a quotation.
-std::string storable_part(const UserError& error) {
-  if (!error.is_shared) return "";
-  const std::string& text = error.message;
-  return without_confidences(text.substr(0, std::min(text.find_first_of("\"`{"), text.find(" '"))));
+/// Of a warning. CauseWatcher finds that of an outage.
+Diagnosis diagnosis_of(const UserError& error, const Texts& errors) {
+  return diagnose_users_error(without_confidences(error.message), error.is_shared, errors);
 }
 
 }  // namespace
@@ -43,12 +34,10 @@ std::map<std::string, std::string> outage_facts(const std::string& service,
   if (const UserHarm& outage = judge.outage(); !outage.clause.empty()) {
     facts[outage_key(service)] = clause_with_status(outage);
     facts[outage_age_key(service)] = std::to_string(to_ms(judge.age_when_found()));
-    facts[outage_advice_key(service)] =
-        judge.advice().empty() ? cause_of_error(outage.error, errors) : judge.advice();
-    facts[user_error_key(outage_key(service))] = storable_part(outage.error);
+    facts[outage_advice_key(service)] = judge.advice();
   }
   for (const auto& [part, harm] : judge.warnings() | std::views::take(kWarningsMax)) {
-    const std::string cause = cause_of_error(harm.error, errors);
+    const Diagnosis found = diagnosis_of(harm.error, errors);
     const std::string key = losses_key(service) + part;
     facts[key]
         .append(service)
@@ -57,8 +46,13 @@ std::map<std::string, std::string> outage_facts(const std::string& service,
         .append(": ")
         .append(clause_with_status(harm))
         .append(". ")
-        .append(cause.empty() ? "To do: read its nodes' logs, and check their load." : cause);
-    facts[user_error_key(key)] = storable_part(harm.error);
+        .append(cause_text(found));
+    if (found.advice.empty()) {
+      facts[key]
+          .append(facts[key].ends_with(' ') ? "" : " ")
+          .append("To do: read its nodes' logs, and check their load.");
+    }
+    facts[user_error_key(key)] = found.line;
   }
   if (const auto ago = judge.lapsed_after(now))
     facts[outage_lapse_key(service)] = std::to_string(to_ms(*ago));

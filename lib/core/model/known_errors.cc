@@ -76,9 +76,10 @@ constexpr std::array kKnownErrors{
                "the engine was not built for this GPU",
                "install a build for the GPU's architecture."},
     KnownError{"gpu_missing", Cure::Curable,
-               "fallen off the bus|gpu is lost|no cuda-capable "
-               "device|no cuda gpus are available|no hip gpus are available|no rocm-capable "
-               "device|unable to determine the device handle|uncorrectable ecc|gpu hang",
+               "fallen off the bus|gpu is lost|no cuda-capable device|no cuda gpus are "
+               "available|no hip gpus are available|no rocm-capable device|unable to determine the "
+               "device handle|uncorrectable ecc|gpu hang|failed to initialize nvml: unknown "
+               "error|found no nvidia driver",
                "the GPU is lost or not visible",
                "check the kernel's log and the engine's access to the device; a lost GPU needs a "
                "reset or a reboot."},
@@ -86,33 +87,63 @@ constexpr std::array kKnownErrors{
                "the engine lost its GPU, as after a timeout of the driver",
                "if it recurs, lower the batch size and check the kernel's log; reset the GPU only "
                "if no start succeeds."},
-    KnownError{
-        kGpuMemoryKind, Cure::Curable,
-        "cuda out of memory|hip out of memory|xpu out of memory|cuda error: out of memory|hip "
-        "error: out of memory|rocm error: out of memory|cuda failure*out of memory|cudamalloc "
-        "failed: out of "
-        "memory|outofdevicememory|out_of_device_memory|cuda_error_out_of_memory|cublas_status_"
-        "alloc_failed|free memory on device*less than|no available memory for the cache blocks|to "
-        "allocate cuda0 buffer|to allocate rocm0 buffer|increase "
-        "--mem-fraction-static|insufficient vram",
-        "the GPU ran out of memory", "free the GPU, or lower the model's size, context or batch."},
+    KnownError{kGpuMemoryKind, Cure::Curable,
+               "cuda out of memory|hip out of memory|xpu out of memory|cuda error: out of "
+               "memory|hip error: out of memory|rocm error: out of memory|cuda failure*out of "
+               "memory|cudamalloc failed: out of "
+               "memory|outofdevicememory|out_of_device_memory|cuda_error_out_of_memory|cublas_"
+               "status_alloc_failed|free memory on device*less than|no available memory for the "
+               "cache blocks|to allocate cuda0 buffer|to allocate rocm0 buffer|increase "
+               "--mem-fraction-static|insufficient "
+               "vram|cuda*outofmemory|cudaerrormemoryallocation|hiperroroutofmemory|torch."
+               "outofmemoryerror|cuda failed with error out of memory|to allocate "
+               "vulkan*buffer|npu out of memory|mps backend out of memory|prefill out of "
+               "memory|decode out of memory|cudnn_status_alloc_failed|not enough gpu memory|out of "
+               "gpu memory|gpu out of memory",
+               "the GPU ran out of memory",
+               "free the GPU, or lower the model's size, context or batch."},
     KnownError{"context", Cure::Lasting,
                "larger than the available kv cache|that can be stored in kv cache",
                "the context does not fit into the memory for the cache",
                "lower --max-model-len, or give the engine more memory."},
+    KnownError{kHostMemoryKind, Cure::Curable,
+               "requires more system memory|std::bad_alloc|cannot allocate memory|can't allocate "
+               "memory|killed for lack of memory|out of memory: killed process|node running low on "
+               "memory|to allocate cpu buffer|cpu_buffer*failed to allocate|malloc: insufficient "
+               "memory|running low on memory|due to memory pressure|_arraymemoryerror|runtime: out "
+               "of memory|defaultcpuallocator: not enough|java heap space",
+               "the host ran out of memory",
+               "free some, raise the engine's limit, or lower the model's size or context."},
+    KnownError{"timeout", Cure::Curable, "worker timeout (pid",
+               "a worker hung until its server's timeout ended it",
+               "if its requests are just long, raise the server's timeout."},
+    KnownError{kKilledKind, Cure::Curable,
+               "was sent sigkill|signal: killed|exit code -9|exit code: -9|exitcode "
+               "-9|exitcode=-9|exit status 137|shutdown with signal 9",
+               "a process of the engine was killed, which usually means a lack of memory",
+               "check the host's memory and the engine's limit; `journalctl -k` names the kernel's "
+               "kills."},
+    KnownError{kAnyMemoryKind, Cure::Curable,
+               "out of memory|out-of-memory|memoryerror|failed to allocate memory|unable to "
+               "allocate|insufficient memory|not enough memory|oom when allocating|memory "
+               "allocation of * bytes failed",
+               "the engine ran out of memory",
+               "free some, or lower the model's size, context or batch."},
     KnownError{
-        kHostMemoryKind, Cure::Curable,
-        "requires more system memory|std::bad_alloc|cannot allocate memory|can't allocate "
-        "memory|killed for lack of memory|out of memory: killed process|node running low on "
-        "memory|to allocate cpu buffer|cpu_buffer*failed to allocate|malloc: insufficient memory",
-        "the host ran out of memory",
-        "free some, raise the engine's limit, or lower the model's size or context."},
-    KnownError{"library", Cure::Lasting,
-               "error while loading shared libraries|importerror: *cannot open shared "
-               "object|oserror: *cannot open shared object|importerror: *undefined symbol|symbol "
-               "lookup error|modulenotfounderror|version `glibc*not found",
-               "a library is missing or does not fit the engine",
-               "install it, or reinstall the engine with the libraries that it was built for."},
+        "open_files", Cure::Curable, "too many open files", "the engine has too many open files",
+        "raise its limit (`LimitNOFILE=` or `ulimit -n`); if it recurs, the engine leaks them."},
+    KnownError{
+        "threads", Cure::Curable,
+        "can't start new thread|pthread_create failed|failed to create new os thread",
+        "the engine cannot start another thread",
+        "raise its limit (`TasksMax=` or `--pids-limit`); if it recurs, the engine leaks them."},
+    KnownError{
+        "library", Cure::Lasting,
+        "error while loading shared libraries|importerror: *cannot open shared object|oserror: "
+        "*cannot open shared object|importerror: *undefined symbol|importerror: cannot import "
+        "name|symbol lookup error|modulenotfounderror|version `glibc*not found",
+        "a library is missing or does not fit the engine",
+        "install it, or reinstall the engine with the libraries that it was built for."},
     KnownError{"program_missing", Cure::Lasting,
                "binary not found|executable file not found|: command not found|cannot run *: no "
                "such file|fork/exec *: no such file|exec: *: not found|exec *: no such file",
@@ -143,15 +174,33 @@ constexpr std::array kKnownErrors{
                "only a restart helps. If it recurs, look for the request that causes it, and for "
                "an Xid in the kernel's log."},
     KnownError{"context", Cure::Curable,
-               "context size has been exceeded|failed to find free space in the kv cache",
+               "context size has been exceeded|failed to find free space in the kv cache|decode "
+               "the batch: kv cache is full",
                "the running requests do not fit into the context together",
                "raise --ctx-size, or lower --parallel."},
+    KnownError{"cpu_unsupported", Cure::Lasting,
+               "sigill|illegal instruction (core|signal: illegal instruction|python error: illegal "
+               "instruction|shutdown with signal 4 ",
+               "the engine was not built for this CPU (illegal instruction)",
+               "install a build for this CPU, or give the virtual machine the host's CPU type."},
+    KnownError{
+        "gpu_call", Cure::Curable,
+        "cuda error: |rocm error: |hip error: |terminated: cuda error|cuda failed with "
+        "error|cublas_status_|cublaserror(|cudnn_status_|cuda unknown error|cuda_error_unknown",
+        "a call to the GPU failed",
+        "if a restart does not help, check the kernel's log for an Xid, and the versions of "
+        "CUDA and cuDNN."},
     KnownError{"nccl", Cure::Curable,
                "nccl "
                "error|ncclsystemerror|ncclinternalerror|ncclremoteerror|ncclunhandledcudaerror|"
                "watchdog caught collective operation timeout",
                "NCCL failed between the GPUs",
-               "check the other ranks and /dev/shm; NCCL_DEBUG=INFO shows more."}};
+               "check the other ranks and /dev/shm; NCCL_DEBUG=INFO shows more."},
+    KnownError{
+        "timeout", Cure::Curable,
+        "watchdog timeout|rpc call to * timed out|engine iteration timed out",
+        "a step of the engine hung until its own timeout",
+        "if it recurs, look for the request that causes it, and for an Xid in the kernel's log."}};
 
 Texts::const_iterator own_error(std::string_view line, const Texts& own) {
   return std::ranges::find_if(

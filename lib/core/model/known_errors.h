@@ -11,6 +11,7 @@ namespace fettle::core {
 /// Some values of Diagnosis::kind.
 inline constexpr const char* kGpuMemoryKind = "gpu_memory";
 inline constexpr const char* kHostMemoryKind = "host_memory";
+inline constexpr const char* kAnyMemoryKind = "memory";
 inline constexpr const char* kKilledKind = "killed";
 inline constexpr const char* kFatalGpuKind = "gpu_error";
 inline constexpr const char* kCommandLineKind = "command_line";

@@ -63,9 +63,9 @@ std::string cause_text(const State& state, const Incident& incident) {
 
 std::string cause_text(const Diagnosis& found) {
   const std::string& quoted = found.may_be_quoted() ? found.line : found.probe_error;
-  const bool is_withheld = !found.may_be_quoted() && !found.line.empty() && found.cause.empty();
-  // A probe's error seldom adds to a cause from the log.
-  const bool quotes = !quoted.empty() && (found.may_be_quoted() || found.cause.empty());
+  const bool is_withheld = !found.may_be_quoted() && !found.line.empty() && found.advice.empty();
+  // A probe's error seldom adds to a known error from the log.
+  const bool quotes = !quoted.empty() && (found.may_be_quoted() || found.advice.empty());
   std::vector<std::string> sentences{
       cause_sentence(found),
       found.holder,

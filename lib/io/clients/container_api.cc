@@ -103,11 +103,20 @@ void ContainerApi::events(core::WallTime since, std::function<void(const Contain
           });
 }
 
+namespace {
+
+/// Empty for a time of zero.
+std::string time_query(const std::string& name, core::WallTime at) {
+  if (at.ms == 0) return "";
+  return "&" + name + "=" + std::to_string(at.ms / 1000) + "." +
+         std::to_string(1000 + (at.ms % 1000)).substr(1);
+}
+
+}  // namespace
+
 std::string ContainerApi::log_path(const std::string& lines, core::WallTime since) const {
-  const std::string from = since.ms == 0 ? ""
-                                         : "&since=" + std::to_string(since.ms / 1000) + "." +
-                                               std::to_string(1000 + (since.ms % 1000)).substr(1);
-  return "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + lines + from;
+  return "/containers/" + id_ + "/logs?stdout=1&stderr=1&tail=" + lines +
+         time_query("since", since);
 }
 
 void ContainerApi::stamped_log(std::size_t lines, core::WallTime since, Done<std::string> done) {
@@ -121,10 +130,10 @@ void ContainerApi::stamped_log_between(core::WallTime since, core::WallTime unti
   request("GET", log_path("all", since) + end, kRespondsWithin, std::move(done));
 }
 
-void ContainerApi::log(std::size_t lines, core::WallTime since,
+void ContainerApi::log(std::size_t lines, core::WallTime since, core::WallTime until,
                        Done<std::vector<std::string>> done) {
-  request("GET", log_path(std::to_string(lines), since), kRespondsWithin,
-          [done = std::move(done)](const Result<std::string>& body) {
+  request("GET", log_path(std::to_string(lines), since) + time_query("until", until),
+          kRespondsWithin, [done = std::move(done)](const Result<std::string>& body) {
             if (!body) return done(std::unexpected(body.error()));
             done(parse_container_log(*body));
           });

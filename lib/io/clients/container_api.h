@@ -32,7 +32,8 @@ class ContainerApi {
   void list(Done<std::vector<ListedContainer>> done);
   /// Past events. A runtime may keep none, so a failure gives an empty result.
   void events(core::WallTime since, std::function<void(const ContainerEvents&)> done);
-  void log(std::size_t lines, core::WallTime since, Done<std::vector<std::string>> done);
+  void log(std::size_t lines, core::WallTime since, core::WallTime until,
+           Done<std::vector<std::string>> done);
   /// The same, as a body for parse_stamped_log().
   void stamped_log(std::size_t lines, core::WallTime since, Done<std::string> done);
   /// The same for all lines of that time.

@@ -3,9 +3,11 @@
 #include <sys/socket.h>
 
 #include <cstdlib>
+#include <deque>
 #include <utility>
 
 #include "base/bytes.h"
+#include "io/host/log_spool.h"
 
 namespace fettle::io {
 
@@ -20,6 +22,22 @@ void fields(Archive& archive, EngineState& state) {  // NOLINT(misc-use-internal
   archive(facts.load, facts.active, facts.result, facts.invocation, facts.end, facts.pid, facts.age,
           facts.job, facts.told_to_stop, facts.how_to_start, facts.command, state.log, state.orders,
           state.started, state.spool);
+}
+
+std::vector<std::string> engine_log(const EngineState& state, std::size_t lines_max,
+                                    core::WallTime since, core::WallTime until) {
+  std::deque<std::string> lines;
+  const auto keep = [&](core::WallTime at, const std::string& line) {
+    if (at < since || (until.ms != 0 && at >= until)) return;
+    lines.push_back(line);
+    if (lines.size() > lines_max) lines.pop_front();
+  };
+  const bool may_lack_lines =
+      lines_max > state.log.size() && !state.log.empty() && state.log.front().at >= since;
+  if (!may_lack_lines || since.ms == 0 || !read_spool(state.spool, "", since, keep)) {
+    for (const LoggedLine& line : state.log) keep(line.at, line.text);
+  }
+  return {lines.begin(), lines.end()};
 }
 
 std::string to_message(const EngineState& state) { return encode(state); }

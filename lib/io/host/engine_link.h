@@ -32,6 +32,11 @@ struct EngineState {
 };
 std::string to_message(const EngineState& state);
 
+/// The newest lines from `since` until before `until`, which is zero for no bound. The spool has
+/// those that a long traceback has pushed out of `state.log`. It may block.
+std::vector<std::string> engine_log(const EngineState& state, std::size_t lines_max,
+                                    core::WallTime since, core::WallTime until);
+
 /// A path that is too long is cut.
 sockaddr_un unix_socket_at(const std::string& path);
 

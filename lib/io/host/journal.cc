@@ -167,7 +167,8 @@ Result<LogRead> follow_journal(const std::string& unit, const std::string& posit
 
 std::pair<std::vector<std::string>, core::WallTime> journal_tail(const std::string& unit,
                                                                  std::size_t lines_max,
-                                                                 core::WallTime since) {
+                                                                 core::WallTime since,
+                                                                 core::WallTime until) {
   std::vector<std::string> lines;
   const Journal journal = open_journal(fields_of_unit(unit));
   std::string run;
@@ -180,6 +181,7 @@ std::pair<std::vector<std::string>, core::WallTime> journal_tail(const std::stri
     const bool is_beyond = at < since || lines.size() == lines_max;
     if (is_newest) started = is_beyond ? core::WallTime{} : at;
     if (is_beyond) break;
+    if (until.ms != 0 && at >= until) continue;
     std::string line = message_of(journal.get());
     if (!line.empty()) lines.push_back(std::move(line));
   }

@@ -14,9 +14,11 @@ namespace fettle::io {
 
 /// The newest lines of the unit's own processes, the oldest first; none if there is no journal.
 /// With them comes the time of the newest run's first line, or zero if that is not among them.
+/// `until`: all lines are older; zero for no bound.
 std::pair<std::vector<std::string>, core::WallTime> journal_tail(const std::string& unit,
                                                                  std::size_t lines_max,
-                                                                 core::WallTime since);
+                                                                 core::WallTime since,
+                                                                 core::WallTime until);
 
 struct JournalStart {
   bool has_unit = false;           // the journal has a line of the unit that this user may read

@@ -232,6 +232,7 @@ ProcessGroup::ProcessGroup(pid_t main, const std::string& name, core::UnitKind k
       root_(kind == core::UnitKind::Up ? parent_of(main) : main),
       is_container_(kind == core::UnitKind::Container) {
   if (kind == core::UnitKind::Up || kind == core::UnitKind::Command) return;
+  memory_folder_ = memory_group_of(main, core::systemd_unit_of(name).name);
   for (const auto& [controllers, path] : control_groups_of(main)) {
     const std::size_t named = path.find(core::systemd_unit_of(name).name);
     if (named == std::string::npos) continue;
@@ -348,6 +349,8 @@ GroupUsage ProcessGroup::read(bool with_details) const {
     usage.compiles = usage.compiles || (is_compiler(stat) && stat.state != 'Z');
     if (stat.state != 'Z' || stat.threads > 1) living.push_back(pid);
   }
+  // The processes of a wrapped container are in another group.
+  usage.memory_counts = read_memory_counts(usage.client.empty() ? memory_folder_ : "");
   usage.stopped_cpu = cpu_of_stopped(found.stats);
   usage.hidden_container = !usage.client.empty() && usage.container_main == 0 && !usage.has_engine;
   // A process that was left out may be the one that works.

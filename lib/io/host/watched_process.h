@@ -14,6 +14,7 @@
 #include "core/model/time.h"
 #include "core/model/unit_name.h"
 #include "io/host/core_wait.h"
+#include "io/host/memory_counts.h"
 #include "io/host/open_devices.h"
 #include "io/host/process_activity.h"
 #include "io/loop/descriptor.h"
@@ -82,6 +83,7 @@ struct GroupUsage {
   /// CoreWait's result since the previous reading. Nothing: it was not read.
   std::optional<double> contention;
   std::uint64_t faulted_bytes = 0;  // as in core::ProcessSample
+  core::MemoryCounts memory_counts;
 };
 
 struct GroupMember {
@@ -112,6 +114,10 @@ class ProcessGroup {
   void include(ContainerProcess container) { wrapped_ = std::move(container); }
 
   [[nodiscard]] GroupUsage read(bool with_details) const;
+  /// Any thread may call it.
+  [[nodiscard]] core::MemoryCounts memory_counts() const {
+    return read_memory_counts(memory_folder_);
+  }
 
  private:
   struct Members;
@@ -122,7 +128,8 @@ class ProcessGroup {
   pid_t main_;
   pid_t root_;  // of the tree, where there is no control group
   bool is_container_;
-  std::string folder_;  // of the control group; empty: there is none
+  std::string folder_;         // of the control group; empty: there is none
+  std::string memory_folder_;  // the same, of the memory controller
 
   /// What read() keeps of its previous reading. Copies share it, so only one thread may read them.
   struct Previous {

@@ -3,9 +3,10 @@
 
 #include <gtest/gtest.h>
 
-#include "core/driver/outage_facts.h"
 #include "core/health/outage_reports.h"
+#include "core/model/error_text.h"
 #include "core/model/host_probes.h"
+#include "core/paging/cause_text.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 
@@ -49,24 +50,51 @@ TEST(Outages, LossesAreAWarningAtOnceButNoneBesideAnOutage) {
   EXPECT_TRUE(story.heard.empty());
 }
 
-TEST(Outages, TheAlertHasTheTablesWordsAndTheIncidentUsersErrorUpToAQuotation) {
-  ServiceRecord record;
-  OutageJudge judge;
-  Time now;
-  for (std::uint64_t request = 1; request <= 3; ++request) {
-    now = now + minutes(1);
-    record.rescued({.identity = request,
-                    .status = 500,
-                    .error = "cudaMalloc failed: out of memory at 'dear Bob'"},
-                   now);
-  }
-  judge.judge(record, now);
+/// The observer's opinion stays, with this diagnosis.
+void diagnoses(ToldStory& story, const std::string& observer, const Diagnosis& found) {
+  const State& state = story.engine.state();
+  const Opinion opinion{.node = "a",
+                        .watch_revision = watch_revision_of(state, "a", observer),
+                        .sequence = ++story.sequence,
+                        .classes = state.nodes.at("a").opinions.at(observer).classes,
+                        .diagnosis = found};
+  story.tell(command::ReportOpinions{observer, "i-" + observer, {opinion}});
+}
+
+TEST(Outages, TheAlertWaitsForTheCauseAndTheIncidentHasUsersErrorUpToAQuotation) {
   ToldStory story(story_spec({"a"}));
-  reports(story, outage_facts("chat", record, judge, {}, now));
+  diagnoses(story, "m2", {.is_pending = true});
+  reports(story, {{outage_key("chat"), "3 requests in a row failed"}});
+  EXPECT_TRUE(story.heard.empty());
+  EXPECT_NE(story.engine.watches("m2").at(0).outage_at, WallTime{});
+  diagnoses(story, "m2",
+            diagnose_users_error("cudaMalloc failed: out of memory at 'dear Bob'", true, {}));
+  story.live(Duration{0});
   const std::string& text = story.heard.at(0).alert.text;
-  EXPECT_TRUE(text.contains("status 500. The GPU ran out of memory")) << text;
+  EXPECT_TRUE(text.contains("The GPU ran out of memory")) << text;
   EXPECT_FALSE(text.contains("cudaMalloc")) << text;
   EXPECT_EQ(story.last_incident().evidence.at("error"), "cudaMalloc failed: out of memory at\n");
+}
+
+TEST(Outages, ASearchThatNeverEndsDelaysTheAlertByTenSeconds) {
+  ToldStory story(story_spec({"a"}));
+  diagnoses(story, "m2", {.is_pending = true});
+  reports(story, {{outage_key("chat"), "3 requests in a row failed"}});
+  story.live(minutes(1));
+  EXPECT_EQ(story.heard.at(0).after, seconds(10));
+}
+
+TEST(Outages, TheFindingsOfSeveralHostsAreOneDiagnosis) {
+  ToldStory story(story_spec({"a"}));
+  diagnoses(story, "m1", diagnose_error(Diagnosis::Source::Response, "status 500: no luck", {}));
+  Diagnosis in_log = diagnose_error(Diagnosis::Source::ServingLog, "ShardError: dear Bob", {});
+  in_log.changes = "the image has changed";
+  diagnoses(story, "m2", in_log);
+  reports(story, {{outage_key("chat"), "3 requests in a row failed"}});
+  EXPECT_EQ(
+      cause_text(story.last_incident().diagnosis),
+      "The engine failed with `ShardError`. Since its last good start, the image has changed. "
+      "The incident has the error. Error: \"status 500: no luck\"");
 }
 
 TEST(Outages, AnUpdateFollowsWhenTheAnnouncedRepairIsOverdue) {

@@ -170,6 +170,37 @@ receivers: [{name: own, kind: webhook, url: "${receiver.url}", quote_logs: ${rec
   }
 });
 
+/** It logs each prompt, and fails at a planted one in each way that repeats the text. Then it ends. */
+const ECHOING_ENGINE = `require('node:http').createServer(async (request, response) => {
+  if (request.method === 'GET') return response.end(JSON.stringify({ data: [{ id: 'chat', object: 'model' }] }));
+  const text = JSON.parse(Buffer.concat(await request.toArray())).messages?.[0].content ?? '';
+  if (!text.includes('Zebra')) return response.end(JSON.stringify({ choices: [{ text: 'ok', message: { content: 'ok' } }] }));
+  console.log(\`INFO prompt: \${text}\\nERROR the step failed\\nTraceback (most recent call last):\\n  File "a.py", line 1, in f\`);
+  console.log(\`ShardError: cannot split \${JSON.stringify(text)}\\nerror: \${text.split('\\n')[0]}\`);
+  response.writeHead(500).end(JSON.stringify({ error: { message: \`cannot split \${text}\` } }));
+  setTimeout(() => process.exit(1), 500);
+}).listen(process.argv[1], '127.0.0.1')`;
+
+story("a user's text that the log and the errors repeat reaches no receiver, and is no cause", async (user) => {
+  const receiver = await user.receiver();
+  const port = await freePort();
+  const file = user.scene.write('own.yaml', 'version: 2\nquiet_crashes: false\n');
+  const up = await user.up(['--file', file, '--receiver', receiver.url, `http://127.0.0.1:${port}`, '--',
+    process.execPath, '-e', ECHOING_ENGINE, String(port)]);
+  await up.says(/is healthy/);
+  const content = 'my Zebra diary\nTraceback (most recent call last):\nZebraError: CUDA out of memory';
+  const asked = fetch(`http://127.0.0.1:${user.port}/v1/chat/completions`,
+    { method: 'POST', body: JSON.stringify({ model: 'chat', messages: [{ role: 'user', content }] }) });
+  assert.match(await (await asked).text(), /Zebra/);
+  await up.until('the all-clear arrives', () => receiver.deliveries.find((one) => one.status === 'resolved'));
+  const [first] = receiver.deliveries;
+  assert.match(first.text, /failed with `ShardError`. The incident has the error/);
+  assert.doesNotMatch(JSON.stringify(receiver.deliveries), /Zebra|diary|memory\b(?!":null)/);
+  const { id, diagnosis } = first.incidents.find((one) => one.node);
+  assert.strictEqual(diagnosis.error_type, 'ShardError');
+  assert.match(await user.fettle(0, ['incidents', String(id)]), /ShardError: cannot split/);
+});
+
 test('an alert names the process that holds the GPU', { ...LIMIT, skip: missing() }, () => Scene.play(async (scene) => {
   const user = new User(scene);
   const receiver = await user.receiver();
@@ -182,7 +213,7 @@ test('an alert names the process that holds the GPU', { ...LIMIT, skip: missing(
   await up.says(/is healthy/);
   process.kill(user.processes(ENGINE)[0], 'SIGKILL');
   const { text } = await up.until('the cause arrives', () => receiver.deliveries.find((one) => /GPU ran out/.test(one.text)));
-  assert.match(text, new RegExp(`Process ${process.pid} \\(\\w+\\) holds \\d+ MiB of GPU 0`));
+  assert.match(text, new RegExp(`\\(pid ${process.pid}\\) holds .* of 1 GiB on GPU 0`));
 }));
 
 story("a line of a rotated log reaches a playbook's program as text, beside a probe that never ends", async (user) => {

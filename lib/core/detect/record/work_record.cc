@@ -61,10 +61,10 @@ WorkFacts WorkRecord::work() const {
   return work;
 }
 
-std::optional<std::uint64_t> WorkRecord::failing_model(Time now) const {
+std::optional<std::uint64_t> WorkRecord::failing_model(Time now, bool in_outage) const {
   const FailedRequests failed = work().failed;
-  if (!are_many_different(failed) || now - failed.back().ended >= std::chrono::minutes(1))
-    return std::nullopt;
+  const bool are_enough = in_outage ? !failed.empty() : are_many_different(failed);
+  if (!are_enough || now - failed.back().ended >= std::chrono::minutes(1)) return std::nullopt;
   return failed.back().model;
 }
 

@@ -89,8 +89,8 @@ struct WorkRecord {
   /// Of all load balancers.
   [[nodiscard]] WorkFacts work() const;
   /// Five different requests in a row have failed, the last one within a minute: the hash of its
-  /// model, which has served there.
-  [[nodiscard]] std::optional<std::uint64_t> failing_model(Time now) const;
+  /// model, which has served there. In an outage one request is enough.
+  [[nodiscard]] std::optional<std::uint64_t> failing_model(Time now, bool in_outage = false) const;
   /// `requests.running` and `requests.idle` for playbooks, as far as they are known.
   [[nodiscard]] Values readings(Time now) const;
   /// For the other hosts. `before`: the previous report.
