@@ -223,14 +223,14 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
 
 std::string with_host_limits(std::string view, const Backend& backend) {
   bool has_own_node = false;
-  std::string unseen = "Xids and kills for memory are not seen on this host: ";
+  std::string unseen = "Xids are not seen on this host, and kills for memory are only counted: ";
   for (const std::string& node : backend.watched()) {
     for (const core::ProbeLooks& probe : backend.looks(node)) {
       has_own_node = has_own_node || is_default_host_probe(probe.probe);
       if (!probe.readings.contains(core::kXidSource)) continue;
       unseen =
-          "Xids come from NVML, which names no process, and kills for memory are not seen on this "
-          "host: ";
+          "Xids come from NVML, which names no process, and kills for memory are only counted on "
+          "this host: ";
     }
   }
   ordered_json document = has_own_node ? ordered_json::parse(view, nullptr, false) : ordered_json();

@@ -107,7 +107,7 @@ describe('the probe gpu', { concurrency: true }, () => {
     nvml.set(1, { events_error: NOT_SUPPORTED });
     await start({ ...nvml.env, FETTLE_KERNEL_LOG: `${scene.folder}/absent` });
     await reports('b', /NVML double/);
-    assert.match(await site.get('/v1/doctor'), /Xids and kills for memory are not seen/);
+    assert.match(await site.get('/v1/doctor'), /Xids are not seen on this host, and kills for memory are only counted/);
   });
 
   story('a GPU that hangs hides no other, and delays no exit', async ({ nvml, start, shows, reports }, scene) => {
