@@ -81,11 +81,15 @@ std::string next_act_text(const ordered_json& node) {
          (cell(next["key"]) == "-" ? "" : " Setting: `" + cell(next["key"]) + "`.");
 }
 
-void print_unit_and_next_act(const ordered_json& node) {
+std::string runs_as_parts(const ordered_json& node) {
   std::vector<std::string> units;
   for (const ordered_json& part : node.value("parts", ordered_json::array({node})))
     units.push_back(runs_as(part) + (part.value("failed", false) ? " (failed)" : ""));
-  if (const std::string all = joined(units); !all.empty()) line("runs as:  " + all);
+  return joined(units);
+}
+
+void print_unit_and_next_act(const ordered_json& node) {
+  if (const std::string all = runs_as_parts(node); !all.empty()) line("runs as:  " + all);
   if (const auto activity = node.value("activity", ordered_json()); activity.is_object())
     line("activity: " + cell(activity["text"]));
   if (const std::string next = next_act_text(node); !next.empty()) line("next:     " + next);

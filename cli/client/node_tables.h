@@ -14,6 +14,8 @@ void print_agreement(const ordered_json& node);
 void print_diversion(const ordered_json& node);
 /// `container llm2 on gpu1`; empty if the spec names neither a unit nor a container.
 std::string runs_as(const ordered_json& node);
+/// The same for each of its parts, if it has any.
+std::string runs_as_parts(const ordered_json& node);
 /// What happens next, with the key that changes it. Empty if the node needs nothing, or the member
 /// is of release 0.2.0.
 std::string next_act_text(const ordered_json& node);

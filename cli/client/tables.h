@@ -7,7 +7,8 @@ namespace fettle::cli {
 
 using nlohmann::ordered_json;
 
-void print_status(const ordered_json& status);
+/// `verbose`, here and below: also the rules, guards, observers and limits.
+void print_status(const ordered_json& status, bool verbose);
 void print_members(const ordered_json& answer);
 void print_nodes(const ordered_json& answer);
 void print_node(const ordered_json& node);
@@ -21,7 +22,7 @@ void print_runs(const ordered_json& answer);
 /// The commands that answer a run which waits for a person.
 std::string answers_to(const ordered_json& run);
 void print_run(const ordered_json& run);
-void print_why(const ordered_json& why);
+void print_why(const ordered_json& why, bool verbose);
 /// What a run would do.
 void print_foreseen(const ordered_json& foreseen);
 void print_rollouts(const ordered_json& answer);
@@ -33,7 +34,7 @@ const char* recovery_word(const ordered_json& report);
 void print_report(const ordered_json& report);
 void print_silences(const ordered_json& answer);
 void print_maintenance(const ordered_json& answer);
-void print_checks(const ordered_json& answer);
+void print_checks(const ordered_json& answer, bool verbose);
 void print_event(const ordered_json& event);
 
 }  // namespace fettle::cli

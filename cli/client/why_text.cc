@@ -1,7 +1,9 @@
 // What `fettle why` prints.
 #include "cli/client/node_tables.h"
 #include "cli/client/output.h"
+#include "cli/client/summary_text.h"
 #include "cli/client/tables.h"
+#include "core/model/unit_name.h"
 
 namespace fettle::cli {
 namespace {
@@ -48,9 +50,15 @@ std::string idle_text(const ordered_json& why) {
   return why["verdict"] == "healthy" ? "nothing to do" : "gets traffic again once it is healthy";
 }
 
-}  // namespace
+/// The operator's own playbooks.
+void print_playbooks(const ordered_json& why) {
+  for (const ordered_json& other : why["unmet"]) line("not now:  " + cell(other));
+  const ordered_json trace = why.value("playbooks", ordered_json::object());
+  for (const auto& [playbook, text] : trace.items())
+    line("playbook: " + printable(playbook) + ": " + cell(text));
+}
 
-void print_why(const ordered_json& why) {
+void print_rules(const ordered_json& why) {
   if (why.value("stop", ordered_json()).is_object()) {
     line(bold(cell(why["node"])) + " of " + cell(why["service"]) + " is " + cell(why["reason"]));
     return print_unit_and_next_act(why);
@@ -81,10 +89,7 @@ void print_why(const ordered_json& why) {
     if (!meaning.empty()) line("          (rule: " + cell(meaning) + ")");
   }
   for (const ordered_json& other : why["others"]) line("also:     " + cell(other));
-  for (const ordered_json& other : why["unmet"]) line("not now:  " + cell(other));
-  const ordered_json trace = why.value("playbooks", ordered_json::object());
-  for (const auto& [playbook, text] : trace.items())
-    line("playbook: " + printable(playbook) + ": " + cell(text));
+  print_playbooks(why);
   for (const ordered_json& host : why["pending_hosts"]) {
     line("pending:  the load balancer on " + cell(host) + " is not in the wanted state");
   }
@@ -96,6 +101,22 @@ void print_why(const ordered_json& why) {
   const ordered_json& limit = why["hang_limit"];
   line("hung if:  " + cell(limit["text"]) + " (limit `" + cell(limit["name"]) + "`" +
        (limit["key"] == "" ? "" : ", key `" + cell(limit["key"]) + "`") + ")");
+}
+
+}  // namespace
+
+void print_why(const ordered_json& why, bool verbose) {
+  if (!why.contains("summary")) return print_rules(why);  // an older daemon
+  print_summary(why["summary"]);
+  if (verbose) {
+    line("");
+    return print_rules(why);
+  }
+  if (why["unit"] != core::kUpUnit) labelled_line("runs as", runs_as_parts(why));
+  for (const ordered_json& other : why["others"]) labelled_line("also", other);
+  print_playbooks(why);
+  if (!why["incident"].is_null())
+    labelled_line("more", "fettle incidents " + cell(why["incident"]));
 }
 
 }  // namespace fettle::cli

@@ -188,7 +188,8 @@ int check_status(const Common& common) {
   for (const ordered_json& service : (*status)["services"]) {
     if (service.value("stopped", false)) continue;
     if (service["verdict"] == "down") down += " " + cell(service["name"]);
-    if (service["serving"] == 0) idle += " " + cell(service["name"]);
+    if (service["serving"] == 0)
+      idle += " " + cell(service.value("/summary/headline"_json_pointer, service["name"])) + ";";
     if (service["verdict"] == "unknown") unknown += " " + cell(service["name"]);
   }
   const std::string open = cell((*status)["open_incidents"]) + " open incident" +
@@ -203,7 +204,7 @@ int check_status(const Common& common) {
     return kCritical;
   }
   if (!idle.empty() && unknown.empty()) {
-    std::printf("CRITICAL: NO node gets traffic:%s; %s\n", idle.c_str(), open.c_str());
+    std::printf("CRITICAL: nobody is served:%s %s\n", idle.c_str(), open.c_str());
     return kCritical;
   }
   const ordered_json& undelivered = (*status)["undelivered"];
@@ -220,7 +221,7 @@ int check_status(const Common& common) {
     return kWarning;
   }
   if (!unknown.empty()) {
-    std::printf("UNKNOWN: no quorum has a view yet of%s\n", unknown.c_str());
+    std::printf("UNKNOWN: waiting for the first check of%s\n", unknown.c_str());
     return kUnknown;
   }
   if ((*status)["revision"] == 0) {

@@ -14,6 +14,7 @@ namespace fettle::cli {
 /// Where to ask, and how to answer; what every command takes.
 struct Common : Daemon {
   Format format = Format::Table;
+  bool verbose = false;  // of `status`, `why`, `doctor` and `setup`
 };
 
 int exit_code(Code code);

@@ -124,7 +124,7 @@ int doctor(const Common& common, const std::string& through,
     (*answer)["checks"].push_back(check);
   }
   if (common.format == Format::Table) {
-    print_checks(*answer);
+    print_checks(*answer, common.verbose);
   } else {
     print_document(common.format, *answer);
   }

@@ -36,10 +36,17 @@ void print_slo(const ordered_json& answer) {
   for (const ordered_json& one : answer["services"]) {
     const ordered_json &requests = one["by_requests"], &time = one["by_time"];
     const ordered_json &budget = one["budget"], &faults = one["faults"];
+    // The availability includes the requests that found no gateway, so the count must too.
+    const auto refused = requests.value("refused_estimate", std::uint64_t{0});
+    const auto with_refused = [&](const char* key) {
+      return std::to_string(requests.value(key, std::uint64_t{0}) + refused);
+    };
     services.row(
         {cell(one["service"]), cell(one["window"]), cell(one["promised"]),
          percent(requests["availability"]),
-         cell(requests["lost"]) + " of " + cell(requests["requests"]),
+         requests["requests"] == 0 ? "-"
+                                   : (refused > 0 ? "about " : "") + with_refused("lost") + " of " +
+                                         with_refused("requests"),
          percent(time["availability"]), about(time["down_ms"]), about(time["mtbf_ms"]),
          about(time["mttr_ms"]),
          budget.is_null() ? "-" : text("%.0f%%", std::floor(budget["spent"].get<double>() * 100)),
@@ -54,7 +61,8 @@ void print_slo(const ordered_json& answer) {
     std::string note = cell(one["service"]) + " had no gateway for " + about(down) + ".";
     const ordered_json refused = one["by_requests"].value("refused_estimate", ordered_json(0));
     if (refused != 0)
-      note += " At its average rate that refused " + cell(refused) + " more requests.";
+      note +=
+          " At its average rate that refused " + cell(refused) + " requests, which count as lost.";
     std::printf("%s\n", note.c_str());
   }
   std::printf("\n");

@@ -194,10 +194,54 @@ ordered_json nodes_document(const Plan& plan, bool needs) {
   return nodes;
 }
 
+bool is_fettles_own(const File& file) {
+  return !file.before && (file.path.starts_with("/etc/fettle/") || file.path == kDropInPath);
+}
+
+/// What a fault of the service will mean to its users.
+std::string protection_of(const Service& service, const core::ServiceSpec& spec) {
+  if (spec.observes) return "Fettle only watches " + service.name + ", and changes nothing.";
+  const auto restarted = std::ranges::count_if(service.nodes, [](const Node& node) {
+    return !node.asked.restarts().empty() && !node.asked.auto_removed;
+  });
+  const bool has_gateway = spec.traffic.kind == core::kGatewayKind;
+  if (service.nodes.size() == 1) {
+    const std::string fails = "If " + service.name + " crashes or hangs, Fettle ";
+    if (restarted == 0) return fails + "notices that, but cannot restart it.";
+    if (!has_gateway) return fails + "restarts it. Requests fail meanwhile.";
+    return fails + "restarts it. Requests " + (service.in_place ? "" : "at the gateway ") +
+           "wait meanwhile.";
+  }
+  const std::string restart = restarted == std::ssize(service.nodes)
+                                  ? "Fettle restarts it."
+                                  : "Fettle can restart " + std::to_string(restarted) + " of the " +
+                                        std::to_string(service.nodes.size()) + " nodes.";
+  return "If a node of " + service.name + " crashes or hangs, " +
+         (has_gateway                 ? "its requests move to another. "
+          : spec.traffic.kind.empty() ? "it keeps its traffic. "
+                                      : "it is taken out of traffic. ") +
+         restart;
+}
+
+Words effects_of(const Plan& plan) {
+  Words effects;
+  if (!plan.spec || !plan.obstacle.empty()) return effects;
+  for (const Service& service : plan.services) {
+    const auto spec =
+        std::ranges::find(plan.spec->services, service.name, &core::ServiceSpec::name);
+    if (spec != plan.spec->services.end()) effects.push_back(protection_of(service, *spec));
+  }
+  if (!plan.spec->route.receiver.empty())
+    effects.push_back("Alerts go to your receiver, which is named " + plan.spec->route.receiver +
+                      ".");
+  return effects;
+}
+
 }  // namespace
 
-void print_found(const Found& found, const Plan& plan) {
-  const auto line = [](const char* label, const std::string& text) {
+void print_found(const Found& found, const Plan& plan, Shown shown) {
+  const auto line = [&](const char* label, const std::string& text) {
+    if (text.empty() && shown != Shown::All && !plan.services.empty()) return;
     std::printf("%-14s%s\n", label, text.empty() ? "none found" : printable(text).c_str());
   };
   const bool gateway = !plan.gateway_addresses().empty();
@@ -213,7 +257,9 @@ void print_found(const Found& found, const Plan& plan) {
          balancer.config.empty() ? "runs; see the notes" : balancer.config + in);
   }
   line("GPUs", few(found.gpus));
-  for (const HostAccess& one : found.access) line(one.title.c_str(), access_text(one));
+  for (const HostAccess& one : found.access) {
+    if (shown == Shown::All || !one.problem.empty()) line(one.title.c_str(), access_text(one));
+  }
   if (plan.services.empty()) return line("Servers", "");
   std::printf("\n");
   Words columns{"SERVICE", "NODE", "ADDRESS", "ENGINE", "MODEL", "UNIT"};
@@ -227,13 +273,19 @@ void print_found(const Found& found, const Plan& plan) {
   table.print();
 }
 
-void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
+void print_plan(const Plan& plan, const std::vector<Death>& deaths, Shown shown) {
+  print_items("With this setup", effects_of(plan));
   Words changes;
+  bool hides_files = false;
   for (const File& file : all_files(plan)) {
+    const bool is_hidden = shown == Shown::Effects && is_fettles_own(file);
+    hides_files = hides_files || is_hidden;
+    if (is_hidden) continue;
     if (is_shown(file) && file.changes()) print_file(file);
     changes.push_back(change_of(file) + (" " + file.path));
   }
-  print_deaths(deaths, plan.observes);
+  if (hides_files) changes.emplace_back("create Fettle's own files; --dry-run shows them");
+  if (shown == Shown::All) print_deaths(deaths, plan.observes);
   for (const Words& lines : coverages(plan)) std::printf("\n%s\n", joined(lines, "\n").c_str());
   print_items("Change this in HAProxy's configuration (setup never edits it)", plan.advice);
   for (const Balancer& balancer : plan.balancers) print_changes(balancer);
@@ -247,7 +299,7 @@ void print_plan(const Plan& plan, const std::vector<Death>& deaths) {
   std::printf("\n");
 }
 
-void print_next_steps(const Plan& plan, bool invites) {
+void print_next_steps(const Plan& plan, bool invites, Shown shown) {
   for (const UnitMove& one : plan.moves) {
     if (one.drop_in.path.empty()) continue;
     std::printf("%s serves at %s, through the gateway. To undo that: fettle uninstall\n",
@@ -266,13 +318,13 @@ void print_next_steps(const Plan& plan, bool invites) {
   }
   if (plan.observes) std::printf("  fettle incidents    # what Fettle would have done\n");
   for (const Service& service : plan.services) {
-    if (plan.observes || !service.no_drill.empty()) continue;
+    if (plan.observes || !service.no_drill.empty() || shown != Shown::All) continue;
     std::printf("  fettle drill start %s    # kills one node\n", service.drill().c_str());
     std::printf("  fettle drill start %s    # freezes one\n", service.hang_drill().c_str());
   }
   if (plan.founds_group && !invites) {
     std::printf("  fettle member invite NAME --role agent    # or voter, from three hosts on\n");
-  } else if (!invites) {
+  } else if (!invites && shown == Shown::All) {
     std::printf("  fettle setup --invite NAME    # prints the command for another GPU host\n");
   }
   const bool tls = plan.member.api_beyond_loopback;

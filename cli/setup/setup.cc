@@ -137,9 +137,10 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
     if (!fits) plan.obstacle = fits.error().what;
   }
   const std::vector<Death> deaths = play_deaths(plan);
+  const Shown shown = shown_for(common.verbose, options);
   if (common.format == Format::Table) {
-    if (!only_founds_group(found, options)) print_found(found, plan);
-    print_plan(plan, deaths);
+    if (!only_founds_group(found, options)) print_found(found, plan, shown);
+    print_plan(plan, deaths, shown);
     std::fflush(stdout);
   }
   Words written;
@@ -166,7 +167,7 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
   for (const std::string& path : written) std::printf("wrote %s\n", path.c_str());
   if (options.dry_run) std::printf("Dry run: nothing was written. %s\n", plan.obstacle.c_str());
   for (const std::string& line : history) std::puts(line.c_str());
-  if (ready) print_next_steps(plan, !options.invite.empty());
+  if (ready) print_next_steps(plan, !options.invite.empty(), shown);
   if (!invitation.join.empty()) print_invitation(options, invitation);
   return done;
 }

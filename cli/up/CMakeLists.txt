@@ -1,7 +1,7 @@
 # `fettle up`. The first library decides and is pure; the second runs the programs.
 fettle_library(up_rules
   SOURCES changes.cc login_gpus.cc shared_trial.cc trial_judge.cc
-    config.cc engine_command.cc sentences.cc servers.cc user_unit.cc
+    config.cc engine_command.cc engine_events.cc sentences.cc servers.cc user_unit.cc
   LINKS fettle_proposal fettle_gateway_protocol)
 fettle_library(up
   SOURCES child.cc engine_follower.cc engine_output.cc engine_parent.cc engine_search.cc feeds.cc folder.cc

@@ -3,6 +3,7 @@
 #include <csignal>
 
 #include "base/text.h"
+#include "cli/commands/names.h"
 #include "cli/up/shared_state.h"
 #include "gateway/formats/proof.h"
 #include "gateway/protocol/json_lines.h"
@@ -36,10 +37,12 @@ RunningMember::RunningMember(io::Loop& loop, const Settings& settings, const Pro
                              Events events)
     : paths_(settings.paths),
       has_gateway_(settings.has_gateway),
+      is_verbose_(programs.print_logs),
       events_(std::move(events)),
       began_(to_string(io::Loop::wall_now())),
       poll_(loop),
       deadline_(loop),
+      asking_(loop, "outlook"),
       gateway_(loop, gateway_command(settings, programs), programs.environment, child_events()),
       fettled_(loop, {programs.fettled, "--config", paths_.member()}, programs.environment,
                child_events()),
@@ -47,7 +50,9 @@ RunningMember::RunningMember(io::Loop& loop, const Settings& settings, const Pro
       surveys_(loop, paths_.gateway_socket(), gateway::kOrderBytesMax,
                [this](std::string_view line) { return take_survey(line); }),
       reports_(loop, paths_.gateway_socket(), gateway::kOrderBytesMax,
-               [this](std::string_view line) { return take_report(line); }) {}
+               [this](std::string_view line) { return take_report(line); }) {
+  if (!is_verbose_ && !settings.command.empty()) engine_.emplace(settings.service());
+}
 
 Child::Events RunningMember::child_events() {
   return {.on_log = events_.on_log, .on_end = [this](const std::string& how) { take_end(how); }};
@@ -112,8 +117,24 @@ void RunningMember::take_events(const std::vector<nlohmann::ordered_json>& event
     if (says_healthy(event)) events_.on_healthy();
     if (event.value("at", "") < began_) continue;
     began_.clear();  // the clock may be set back
-    if (const std::string line = event_sentence(event); !line.empty()) note(line);
+    const std::string line = engine_ ? engine_->sentence(event) : event_sentence(event);
+    if (!line.empty()) note(line);
+    outlook_due_ = outlook_due_ || (engine_ && changes_outlook(event));
   }
+  if (outlook_due_) ask_for_outlook();
+}
+
+void RunningMember::ask_for_outlook() {
+  const auto text = std::make_shared<std::string>();
+  outlook_due_ = !asking_.start(
+      [text, socket = paths_.socket()] {
+        const auto services = read_services({.socket = socket});
+        if (services && !services->empty() && services->front().contains("summary"))
+          *text = outlook_sentences(services->front().at("summary"));
+      },
+      [this, text] {
+        if (std::exchange(outlook_, *text) != *text && !text->empty() && serves()) note(*text);
+      });
 }
 
 bool RunningMember::take_survey(std::string_view line) {
@@ -125,23 +146,29 @@ bool RunningMember::take_survey(std::string_view line) {
   const gateway::ServiceConfig& service = *reply->status->config;
   refusals_.add(service.name, *reply);
   note_differences(service);
+  note_proof(service);
+  return false;
+}
+
+void RunningMember::note_proof(const gateway::ServiceConfig& service) {
+  const std::string name = printable(service.name);
   const bool is_proven = gateway::continues_chat(service.continuation);
   if (is_proven && proven_.insert(service.name).second) {
-    note("Responses of " + printable(service.name) + " now go on if their node crashes." +
+    note("Responses of " + name + " now go on after a crash." +
          (service.proof_ended ? "" : " Reasoning and tool calls are still being tested."));
   } else if (!is_proven && service.proof_ended && proven_.insert(service.name).second) {
-    note("Responses of " + printable(service.name) +
-         " cannot go on once they have begun: its chat failed the test. `fettle doctor` says "
-         "why.");
+    note("With the model of " + name +
+         ", a crash cuts a running chat response, which cannot go on. New requests still wait.");
   }
   const auto table = gateway::proven_as_table(service.continuation, service.hold_back);
-  if (service.proof_ended && std::exchange(tables_[service.name], table) != table &&
-      !table.empty()) {
-    std::string text = "Streams of " + printable(service.name) + " that are continued:";
+  if (!service.proof_ended || std::exchange(tables_[service.name], table) == table || table.empty())
+    return;
+  std::string text = "Streams of " + name + " that are continued: " +
+                     printable(gateway::proven_in_words(service.continuation)) + ".";
+  if (is_verbose_) {
     for (const std::string& row : table) text += "\n  " + printable(row);
-    note(text);
   }
-  return false;
+  note(text);
 }
 
 void RunningMember::note_differences(const gateway::ServiceConfig& service) {
@@ -167,7 +194,10 @@ bool RunningMember::take_report(std::string_view line) {
   if (!line.starts_with(R"({"rescue")")) return true;  // each request has an attempt's line
   const auto report = gateway::parse_report(line);
   const auto* rescue = report ? std::get_if<gateway::RescueReport>(&*report) : nullptr;
-  if (rescue != nullptr) rescues_.add(*rescue);
+  if (rescue == nullptr) return true;
+  gateway::RescueReport counted = *rescue;
+  if (engine_) counted.server.clear();
+  rescues_.add(counted);
   return true;
 }
 

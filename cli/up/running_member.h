@@ -5,8 +5,10 @@
 #include <set>
 
 #include "cli/up/child.h"
+#include "cli/up/engine_events.h"
 #include "cli/up/feeds.h"
 #include "cli/up/sentences.h"
+#include "io/loop/blocking_call.h"
 #include "io/net/line_client.h"
 
 namespace fettle::cli::up {
@@ -57,9 +59,15 @@ class RunningMember {
   void take_end(const std::string& how);
   void note(const std::string& line) const { events_.on_note(line); }
   void note_rescues();
+  void note_proof(const gateway::ServiceConfig& service);
+  void ask_for_outlook();
 
   Paths paths_;
   bool has_gateway_;
+  bool is_verbose_;
+  std::optional<EngineEvents> engine_;  // absent: several nodes, or --verbose
+  std::string outlook_;                 // as printed last
+  bool outlook_due_ = false;
   Events events_;
   std::string began_;  // as an event's time; older events are of an earlier session
   std::vector<std::string> services_;
@@ -73,6 +81,7 @@ class RunningMember {
   RescueTally rescues_;
   RefusalTally refusals_;
   io::Timer poll_, deadline_;
+  io::BlockingCall asking_;
   Child gateway_, fettled_;
   EventFeed feed_;
   io::LineClient surveys_, reports_;

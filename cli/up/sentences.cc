@@ -79,7 +79,7 @@ const char* clause_of(gateway::Lost why) {
     case Lost::Attempts:
       return "three attempts failed";
     case Lost::NoServer:
-      return "no node came back in time";
+      return "nothing could serve in time";
     case Lost::ClientLeft:
       return "the client left during the rescue";
     case Lost::Unserved:
@@ -129,19 +129,18 @@ std::string setup_command(const Settings& settings) {
 
 std::vector<std::string> about_limits(const Settings& settings, const core::Spec& spec) {
   std::vector<std::string> lines;
-  if (settings.in_place) lines = settings.in_place->warnings;
-  if (!settings.alerts()) lines.emplace_back(kNoAlerts);
-  if (!settings.receiver_url.empty())
-    lines.push_back("To test alerts    " + settings.cli() + " alert test oncall");
   if (!settings.command.empty()) {
     const core::ServiceSpec& service = spec.services.front();
     const bool restarts = !service.observes && !service.nodes.front().unit.empty();
-    lines.push_back(std::string(restarts
-                                    ? "Fettle restarts the engine if it fails."
-                                    : "Fettle only watches the engine, and does not restart it.") +
-                    (settings.is_unit || settings.container ? "" : " Ctrl-C stops both."));
-    return lines;
+    const std::string requests = settings.has_gateway ? "wait" : "fail";
+    lines.push_back(
+        (restarts ? "Fettle restarts the engine if it fails. Requests " + requests + " meanwhile."
+                  : "Fettle only watches the engine, and does not restart it.") +
+        (settings.is_unit || settings.container ? "" : " Ctrl-C stops both."));
   }
+  if (!settings.alerts()) lines.emplace_back(kNoAlerts);
+  if (settings.in_place) std::ranges::copy(settings.in_place->warnings, std::back_inserter(lines));
+  if (!settings.command.empty()) return lines;
   lines.insert(lines.end(),
                {"`fettle up` restarts no node unless it has started it: fettle up -- COMMAND",
                 "To keep this set-up, stop it, install the package, and add `--receiver URL` to:",
@@ -175,6 +174,14 @@ std::vector<std::string> about_addresses(const Settings& settings, const Server&
   lines.push_back("  for its token   " + settings.cli() + " token create browser --role operator");
   lines.push_back("  its CA is       " + printable(settings.paths.ca()));
   return lines;
+}
+
+std::string greeting(const Settings& settings, const core::Spec& spec, const Server& first) {
+  std::vector<std::string> lines = about_addresses(settings, first);
+  lines.push_back("In another shell  " + settings.cli() + " status; also why, requests, doctor");
+  if (!settings.receiver_url.empty())
+    lines.push_back("To test alerts    " + settings.cli() + " alert test oncall");
+  return "\n" + joined(lines, "\n") + "\n\n" + joined(about_limits(settings, spec), "\n") + "\n";
 }
 
 std::vector<std::string> about_server(const Server& server, bool has_key) {
@@ -351,6 +358,12 @@ void adapt_checks(nlohmann::ordered_json& doctor, const std::vector<std::string>
     if (text_at(check, "cause") == "no_route") {
       check["well"] = nullptr;
       check["text"] = kNoAlerts;
+    }
+    if (text_at(check, "cause") == "no_deadman") {
+      constexpr std::string_view kPlace = "the spec";
+      std::string text = text_at(check, "text");
+      if (const auto at = text.find(kPlace); at != std::string::npos)
+        check["text"] = text.replace(at, kPlace.size(), "a file for `fettle up --file`");
     }
     well = well && check["well"] != false;
   }

@@ -22,6 +22,9 @@ std::string setup_command(const Settings& settings);
 /// Where clients and browsers find it.
 std::vector<std::string> about_addresses(const Settings& settings, const Server& first);
 
+/// Several lines: about_addresses(), further commands, and about_limits().
+std::string greeting(const Settings& settings, const core::Spec& spec, const Server& first);
+
 /// setup::coverage_of() each service, and which paths pass.
 std::vector<std::string> about_coverage(const Settings& settings, const core::Spec& spec,
                                         const Server& first);

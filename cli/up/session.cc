@@ -12,6 +12,7 @@
 #include <ctime>
 #include <filesystem>
 
+#include "cli/client/output.h"
 #include "cli/setup/ask.h"
 #include "cli/up/engine_follower.h"
 #include "cli/up/folder.h"
@@ -78,7 +79,8 @@ class Session {
     printer_.submit(loop_, write, [] {});
   }
   void note(const std::string& line) {
-    print((settings_.command.empty() ? "" : "fettle: ") + time_of_day() + "  " + line);
+    print((settings_.command.empty() ? "" : "fettle: ") + time_of_day() + "  " +
+          without_up_member(line));
   }
 
   RunningMember::Events member_events(bool print_logs) {
@@ -93,9 +95,7 @@ class Session {
   }
 
   void greet() {
-    print("\n" + joined(about_addresses(settings_, up_.front()), "\n") + "\nIn another shell  " +
-          settings_.cli() + " status; also requests, incidents, doctor\n" +
-          joined(about_limits(settings_, spec_), "\n") + "\n");
+    print(greeting(settings_, spec_, up_.front()));
     print_coverage();
     if (has_verdict_) note_service();
   }
@@ -267,7 +267,9 @@ class Session {
     std::erase(record_.other_ports, server.address.port);
     if (!others.empty()) record_.other_ports.clear();
     for (const Server& other : others) record_.other_ports.push_back(other.address.port);
-    const auto lines = about_server(server, !engine.api_key.empty());
+    Server named = server;
+    named.name = "The engine";
+    const auto lines = about_server(named, !engine.api_key.empty());
     if (std::exchange(engine_lines_, lines) != lines) {
       for (const std::string& line : lines) note(line);
     }

@@ -65,6 +65,10 @@ struct Chosen {
 inline constexpr const char* kOneEngineHelp =
     "a node, or a service with one node; default: the only engine";
 
+inline void add_verbose(CLI::App& verb, Chosen& chosen, const char* help) {
+  verb.add_flag("--verbose", chosen.common.verbose, help);
+}
+
 /// For transform(): the canonical spelling of one of `words`. Other values stay, for a later check.
 inline std::function<std::string(std::string)> spelled_as(std::vector<std::string> words) {
   return [words = std::move(words)](const std::string& text) {

@@ -49,7 +49,9 @@ void add_setup(CLI::App& app, Chosen& chosen) {
   verb->add_flag("-y,--yes", options->yes, "accept the proposal without asking");
   verb->add_flag("--edit", options->edit,
                  "with --yes: also edit nginx's files and its Compose service, and apply that");
-  verb->add_flag("--dry-run", options->dry_run, "show the proposal and change nothing");
+  verb->add_flag("--dry-run", options->dry_run,
+                 "show the proposal with its files, and change nothing");
+  add_verbose(*verb, chosen, "also show all findings, the files, and a simulated crash");
   verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
   verb->add_flag("--observe", options->observe,
                  "write `mode: observe`: Fettle only alerts, and records what it would do");

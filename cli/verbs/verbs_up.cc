@@ -205,7 +205,8 @@ void add_up(CLI::App& app, Chosen& chosen) {
       ->type_name("SIZE");
   verb->add_option("--access-log", options->access_log, "append a line of JSON for each request")
       ->type_name("FILE");
-  verb->add_flag("--verbose", options->verbose, "also print the logs of both programs");
+  verb->add_flag("--verbose", options->verbose,
+                 "also print each event, and the logs of both programs");
   add_lasting_options(*verb, chosen, *options);
   verb->add_option("--hand-over", chosen.id)->group("");  // only `fettle setup` passes it
   verb->callback([&chosen, options, verb] {

@@ -47,11 +47,14 @@ static void add_requests(CLI::App& app, Chosen& chosen) {
 
 void add_views(CLI::App& app, Chosen& chosen) {
   auto* status = app.add_subcommand("status", "show whether users are served");
+  add_verbose(*status, chosen, "also show each node, the members and the spec's revision");
   status->add_flag("--check", chosen.check, "print one line; use Nagios exit codes");
   status->callback([&] {
     chosen.act = [&] {
       if (chosen.check) return cli::check_status(chosen.common);
-      const int code = cli::show(chosen.common, "/v1/status", cli::print_status);
+      const int code = cli::show(chosen.common, "/v1/status", [&](const ordered_json& view) {
+        cli::print_status(view, chosen.common.verbose);
+      });
       std::fflush(stdout);
       for (const std::string& change :
            chosen.common.server.empty() ? setup::changes_of_moved_units() : setup::Words{})
@@ -85,13 +88,14 @@ void add_views(CLI::App& app, Chosen& chosen) {
   add_requests(app, chosen);
 
   auto* why = app.add_subcommand("why", "show what Fettle does next at an engine, and why");
+  add_verbose(*why, chosen, "also show the rules, guards and limits that apply");
   why->add_option("node", chosen.id, kOneEngineHelp);
   why->callback([&] {
     chosen.takes(chosen.id, Takes::Node);
     chosen.act = [&] {
       const auto print = [&](ordered_json view) {
         view["for_user"] = chosen.node.for_user;
-        cli::print_why(view);
+        cli::print_why(view, chosen.common.verbose);
       };
       const int code =
           cli::show(chosen.common, "/v1/nodes/" + fettle::url_part(chosen.id) + "/why", print);
@@ -102,6 +106,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
   });
 
   auto* doctor = app.add_subcommand("doctor", "check the probes, the traffic and the alerts");
+  add_verbose(*doctor, chosen, "also show the checks that pass, and all limits");
   doctor
       ->add_option("--through", chosen.id,
                    "also send a request to this load balancer URL, and check the request log")

@@ -68,6 +68,11 @@ api::ServiceReading of_gateway(const Servers& servers, const gateway::Reply& rep
     if (server.traffic) all.add(AwaitingToken, server.traffic->waiting);
   });
   if (!status.traffic) return reading;
+  // The gateway counts a request that only waited at no node, but it waited for the only one.
+  if (reading.nodes.size() == 1) {
+    for (const api::Quantity which : {Saved, Lost})
+      reading.nodes.begin()->second.set(which, all[which].value_or(0));
+  }
   all.add(Refused, sum_of(status.refused));
   add_tokens(all, status.traffic->tokens);
   all.add(Rescuing, status.traffic->rescuing);

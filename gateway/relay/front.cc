@@ -123,8 +123,8 @@ void Front::accept(const std::string& listen, uv_stream_t* listener) {
   if (!why) return;
   if (why == RefusalReason::NoMemory) return client->reject(refusal_for_memory(), *why);
   client->reject({status::kUnavailable, "too_many_connections",
-                  "The gateway has " + std::to_string(side_.descriptors.clients_max()) +
-                      " connections already."},
+                  "The server has " + std::to_string(side_.descriptors.clients_max()) +
+                      " connections already. Please retry later."},
                  *why);
 }
 

@@ -262,7 +262,7 @@ void Exchange::watch_silence(Time now) {
 
 void Exchange::tick(Time now) {
   if (is_done()) return;
-  if (now - began_ >= kRequestWithin) return fail(Lost::Shutdown);
+  if (now - began_ >= kRequestWithin) return fail(Lost::Shutdown, refusal_for_overlong_request());
   if (state_ == State::Closing) {
     const bool is_over = has_one_last_event(request_.route.api) && !stream_.is_behind() &&
                          now - race_.present()->moved_at >= kErrorHeldFor;
@@ -320,7 +320,7 @@ void Exchange::count_kept() {
   std::size_t bytes = request_.body.size() + stream_.kept_bytes();
   for (const auto& attempt : race_.attempts()) bytes += attempt->kept_bytes();
   request_.kept.set(bytes);
-  if (request_.kept.must_end()) fail(Lost::Shutdown);
+  if (request_.kept.must_end()) fail(Lost::Shutdown, refusal_for_evicted_request());
 }
 
 void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const {

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "gateway/rules/race.h"
+#include "gateway/rules/refusal.h"
 #include "gateway/rules/trace.h"
 
 namespace fettle::gateway {
@@ -46,6 +47,7 @@ class Exchange final : public Pinned {
   void review_held();
   void end_attempts_at(const Server& server, const std::shared_ptr<const Fault>& death);
   void fail(Lost why);
+  void fail(Lost why, const Refusal& refusal);
   /// While its server is well, tick() has nothing to do for hours.
   [[nodiscard]] bool is_calm() const;
   [[nodiscard]] bool is_queued() const {

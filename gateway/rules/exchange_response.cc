@@ -376,10 +376,12 @@ void Exchange::pass_error(Attempt& attempt) {
   finish(Lost::ServerError);
 }
 
-void Exchange::fail(Lost why) {
+void Exchange::fail(Lost why) { fail(why, service_.refusal(why)); }
+
+void Exchange::fail(Lost why, const Refusal& refusal) {
   if (is_done()) return;
   if (state_ == State::Closing) return complete(*race_.present());
-  stream_.fail(service_.refusal(why));
+  stream_.fail(refusal);
   finish(why);
 }
 

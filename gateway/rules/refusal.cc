@@ -12,28 +12,28 @@ Refusal refusal_for(Lost why) {
   switch (why) {
     case Lost::NotRepeatable:
       return with(status::kBadGateway,
-                  "The node failed, and this request cannot be repeated: it has effects at its "
-                  "node, or was too large to keep (`body_max`).");
+                  "The server failed during this request, which may have had effects already or "
+                  "was too large to repeat. Check its result before you retry.");
     case Lost::NotContinuable:
-      return with(status::kBadGateway, "The node failed, and this response cannot be continued.");
     case Lost::Unproven:
-      return with(status::kBadGateway,
-                  "The node failed, and its engine is not proven to continue such a response.");
+      return with(
+          status::kBadGateway,
+          "The server failed during this response, which cannot be continued. Please retry.");
     case Lost::TwoDeaths:
-      return with(status::kBadGateway, "Twice a node failed while it served this request.");
+      return with(status::kBadGateway,
+                  "The server failed twice during this request. Please retry later.");
     case Lost::Fatal:
     case Lost::Refused:
       return with(status::kUnprocessable,
-                  "Twice a node failed while it read this request, so that may be the cause. It is "
-                  "refused for 10 minutes.");
+                  "The server failed twice while it read this request, so it is refused for 10 "
+                  "minutes. Please change the request.");
     case Lost::Attempts:
-      return with(status::kBadGateway, "Three attempts to serve this request failed.");
+      return with(status::kBadGateway,
+                  "Three attempts to serve this request failed. Please retry later.");
     case Lost::NoServer:
-      return with(status::kUnavailable, "No node can take this request now.");
+      return with(status::kUnavailable, "The server is not available now. Please retry later.");
     case Lost::Shutdown:
-      return with(
-          status::kUnavailable,
-          "The gateway is stopping or short of memory, or the request has taken four hours.");
+      return with(status::kUnavailable, "The server is restarting. Please retry.");
     case Lost::Ended:
       return with(status::kUnprocessable, "An operator has ended this request.");
     case Lost::ServerError:
@@ -41,16 +41,25 @@ Refusal refusal_for(Lost why) {
     case Lost::ClientLeft:
       break;
   }
-  return with(status::kBadGateway, "The node failed to serve this request.");
+  return with(status::kBadGateway, "The server failed to serve this request. Please retry.");
 }
 
 Refusal refusal_for_memory() {
-  return {status::kUnavailable, "no_memory", "The gateway is short of memory."};
+  return {status::kUnavailable, "no_memory",
+          "The server's gateway is short of memory. Please retry later."};
+}
+
+Refusal refusal_for_evicted_request() {
+  return {status::kUnavailable, name_of(Lost::Shutdown), refusal_for_memory().message};
+}
+
+Refusal refusal_for_overlong_request() {
+  return {status::kUnavailable, name_of(Lost::Shutdown),
+          "This request has reached the limit of four hours. Please send a shorter one."};
 }
 
 Refusal refusal_for_maintenance() {
-  return {status::kUnavailable, "maintenance",
-          "This gateway's host is in maintenance. Send the request again."};
+  return {status::kUnavailable, "maintenance", "This host is in maintenance. Please retry."};
 }
 
 Refusal refusal_for_stop(std::optional<Duration> starts_in) {

@@ -19,6 +19,9 @@ struct Refusal {
 
 Refusal refusal_for(Lost why);
 Refusal refusal_for_memory();
+/// These two have the status and code of Lost::Shutdown.
+Refusal refusal_for_evicted_request();
+Refusal refusal_for_overlong_request();
 /// The gateway's host is in maintenance.
 Refusal refusal_for_maintenance();
 /// An operator has stopped the service. `starts_in`: nothing if its end is not known.

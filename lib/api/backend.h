@@ -86,6 +86,7 @@ struct RequestsHeard {
   bool polled = true;                   // false: no poll has ended yet
   bool confirmed = true;                // false: nothing shows that a change would take effect
   std::vector<std::string> passed{};    // what is well there, beside the steering
+  std::vector<std::string> details{};   // of `limits`, for `fettle doctor --verbose`
 };
 
 /// A read. It travels to the state, which may be on another host, and is answered there.

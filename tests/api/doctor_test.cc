@@ -71,7 +71,7 @@ TEST_F(Doctor, AServiceWithoutACanaryIsToldWhatThatMeans) {
 }
 
 TEST_F(Doctor, WarnsIfNobodyWouldHearOfTheDeathOfAGatewaysHost) {
-  const char* warning = "nobody would be alerted if gpu1 failed";
+  const char* warning = "if gpu1 goes off, you get no alert";
   state.level = core::kEngineLevel;
   state.spec.route.receiver = "oncall";
   state.members = {{"gpu1", {.name = "gpu1"}},

@@ -31,6 +31,9 @@ std::string printed(void (*print)(const ordered_json&), const ordered_json& docu
   return text;
 }
 
+void print_verbose_status(const ordered_json& status) { print_status(status, true); }
+void print_verbose_why(const ordered_json& why) { print_why(why, true); }
+
 /// One host, on which chat-a is down and runs in a container.
 core::State single_host() {
   core::State state = api::example_state();
@@ -83,32 +86,43 @@ TEST(CliText, WhyNamesTheContainerTheNextActAndItsKey) {
   why["next_act"] = a_restart();
   why["would"] = nullptr;
   for (const char* list : {"runs", "blocked_by", "others", "unmet"}) why[list].clear();
-  const std::string text = printed(print_why, why);
+  const std::string text = printed(print_verbose_why, why);
   EXPECT_TRUE(text.contains("runs as:  container llm2 on gpu1\n")) << text;
   EXPECT_TRUE(text.contains("next:     It is restarted. Setting: `hang_after`.\n")) << text;
-  EXPECT_FALSE(text.contains("once it is healthy")) << text;
-  why.erase("next_act");  // as release 0.2.0 responds
-  EXPECT_TRUE(printed(print_why, why).contains("once it is healthy"));
+  EXPECT_FALSE(text.substr(text.find("\n\n")).contains("once it is healthy")) << text;
+  for (const char* key : {"next_act", "summary"}) why.erase(key);  // as release 0.2.0 responds
+  EXPECT_TRUE(printed(print_verbose_why, why).contains("once it is healthy"));
 }
 
-TEST(CliText, StatusCountsTheDivertedNodes) {
+TEST(CliText, StatusShowsADivertedNode) {
   ordered_json status = api::status_view(snapshot_of(single_host()));
-  EXPECT_TRUE(printed(print_status, status).contains(" healthy\n"));
+  const auto print = [](const ordered_json& view) { print_status(view, false); };
+  EXPECT_FALSE(printed(print, status).contains("diverted"));
   status["services"][0]["nodes"][0]["diverted"] = true;
   status["services"][0]["nodes"][0]["reason"] = "it stalls";
-  EXPECT_TRUE(printed(print_status, status).contains(" healthy, 1 diverted\n"));
+  EXPECT_TRUE(
+      std::regex_search(printed(print, status), std::regex("chat-a .* diverted .*it stalls")));
+}
+
+TEST(CliText, StatusOfAnOlderDaemonHasItsNodes) {
+  ordered_json status = api::status_view(snapshot_of(single_host()));
+  status["services"][0].erase("summary");
+  const std::string text =
+      printed([](const ordered_json& one) { print_status(one, false); }, status);
+  EXPECT_TRUE(text.starts_with("service chat: 1 of 2 can serve") && text.contains("chat-b"))
+      << text;
 }
 
 TEST(CliText, StatusShowsTheGroupOnlyIfThereIsOne) {
   ordered_json status = api::status_view(snapshot_of(single_host()));
   status["services"][0]["nodes"][0]["next_act"] = a_restart();
-  const std::string alone = printed(print_status, status);
-  EXPECT_TRUE(alone.starts_with("llm-prod: spec revision 3, 1 open incident\n")) << alone;
+  const std::string alone = printed(print_verbose_status, status);
+  EXPECT_TRUE(alone.ends_with("llm-prod: spec revision 3, 1 open incident\n")) << alone;
   EXPECT_TRUE(alone.contains("next for chat-a (container llm2 on gpu1): It is restarted."));
   EXPECT_FALSE(alone.contains("voter") || alone.contains("next for chat-b")) << alone;
   const ordered_json second = status["cluster"]["members"][0];
   status["cluster"]["members"].push_back(second);
-  const std::string group = printed(print_status, status);
+  const std::string group = printed(print_verbose_status, status);
   EXPECT_TRUE(group.contains("leader gpu2, term 7") && group.contains("voter")) << group;
 }
 
@@ -163,7 +177,8 @@ TEST(CliText, AnIncidentSaysWhenItsNodeWasDiverted) {
 TEST(CliText, DoctorSaysWhereAlertsGo) {
   const auto no_results = [](const std::string&) { return std::vector<core::ProbeLooks>{}; };
   const ordered_json checks = api::doctor_view(snapshot_of(single_host()), {}, no_results);
-  EXPECT_TRUE(printed(print_checks, checks).contains("ok    alerts go to oncall"));
+  const auto print = [](const ordered_json& view) { print_checks(view, false); };
+  EXPECT_TRUE(printed(print, checks).contains("ok    alerts go to oncall"));
 }
 
 TEST(CliText, EachRuleHasAMeaning) {

@@ -224,7 +224,7 @@ TEST(UpSentences, TheRescuesOfOneFaultShareALine) {
   EXPECT_EQ(tally.take(),
             (Words{"Saved 2 requests that failed at a: continued in mid-response, after pauses of "
                    "up to 40 ms",
-                   "Lost 1 request: no node came back in time"}));
+                   "Lost 1 request: nothing could serve in time"}));
   EXPECT_EQ(tally.take(), Words{});
 }
 

@@ -100,6 +100,7 @@ class EngineStory {
         performed.push_back(perform->task);
       if (const auto* due = std::get_if<effect::Deliver>(&effect)) due_alerts.push_back(due->key);
     }
+    if (on_effects) on_effects();
     return applied.answer;
   }
   /// One word of a member's.
@@ -268,6 +269,7 @@ class EngineStory {
   std::uint64_t sequence = 0;
   std::vector<std::pair<Index, LogEntry>> entries;  // told so far
   std::vector<Effect> effects;
+  std::function<void()> on_effects;  // after each entry
   std::vector<Task> performed;
   std::vector<std::string> due_alerts;  // by key, as the leader was asked to have them sent
 };

@@ -72,9 +72,10 @@ Status set_up_compose(const Common& common, const Options& options, const Compos
     if (!fits) plan.obstacle = fits.error().what;
   }
   const std::vector<Death> deaths = play_deaths(plan);
+  const Shown shown = shown_for(common.verbose, options);
   if (common.format == Format::Table) {
-    print_found(found, plan);
-    print_plan(plan, deaths);
+    print_found(found, plan, shown);
+    print_plan(plan, deaths, shown);
     std::fflush(stdout);
   }
   Words written;

@@ -98,6 +98,7 @@ class OverrideSetup {
                   one.settings.service.c_str(), one.profile.c_str());
     }
     if (plan_.engines.empty()) return;
+    std::puts("If an engine crashes or hangs, Fettle restarts it. Requests wait meanwhile.");
     std::printf("\n%s (%s)\n", bold(printable(path_)).c_str(), change().c_str());
     for (const std::string& line : split(text_, "\n")) std::printf("  %s\n", line.c_str());
     std::printf("\n%s gets a copy of Fettle, and the receiver's URL. Git ignores it.\n",

@@ -374,8 +374,8 @@ void GatewayService::take_response(const ProofBook::Key& key,
 }
 
 std::string GatewayService::why_unproven() const {
-  if (book_.is_running()) return "the proof for its engine has not ended yet";
-  if (!book_.empty()) return "its engine has not passed the proof";
+  if (book_.is_running()) return "the test for continuing them has not ended yet";
+  if (!book_.empty()) return "this model failed the test for continuing them";
   const bool asks = std::ranges::any_of(director_.list().servers, [this](const auto& server) {
     return host_.canaries.contains(server.first);
   });
@@ -396,7 +396,7 @@ void GatewayService::describe(api::RequestsHeard& heard) const {
   const gateway::ServiceConfig saved = director_.saved().value_or(gateway::ServiceConfig{});
   const std::string proven = gateway::proven_in_words(saved.continuation);
   if (proven.empty()) {
-    heard.limits.push_back("the gateway continues no cut stream: " + why_unproven());
+    heard.limits.push_back("a crash cuts running responses: " + why_unproven());
   } else if (!gateway::continues_chat(saved.continuation)) {
     heard.limits.emplace_back(book_.is_running() ? "the proof that chats can be continued goes on"
                                                  : "the gateway continues no chat that is cut in "
@@ -407,10 +407,10 @@ void GatewayService::describe(api::RequestsHeard& heard) const {
   }
   if (saved.proof_ended) {
     for (const std::string& line : gateway::proven_as_table(saved.continuation, saved.hold_back)) {
-      heard.limits.push_back(printable(line));
+      heard.details.push_back(printable(line));
     }
   }
-  for (const std::string& limit : book_.limits()) heard.limits.push_back(printable(limit));
+  for (const std::string& limit : book_.limits()) heard.details.push_back(printable(limit));
   heard.warnings.insert(heard.warnings.end(), differences_.begin(), differences_.end());
   describe_refusals(heard);
 }

@@ -3,7 +3,7 @@ import { token } from './api.js';
 import { draw, h } from './dom.js';
 import { incidentView, incidentsView, runView, runsView } from './history.js';
 import { Live } from './live.js';
-import { freshness, headline, isSingleHost, routeOf } from './model.js';
+import { freshness, headline, isSingleHost, onlyEngine, routeOf } from './model.js';
 import { nodeView, nodesView } from './nodes.js';
 import { overviewView } from './overview.js';
 import { empty, heading, mark, muted } from './parts.js';
@@ -62,8 +62,10 @@ function signInView({ refused }) {
 function topBar({ fleet, group, fresh, user, locked, traffic }) {
   const counter = (n, tone, words) =>
     n > 0 && [' ', h('span.badge', { class: tone }, n, h('span.unseen', words))];
+  const engineOf = (view) => view === 'nodes' && onlyEngine(fleet)?.nodes[0].name;
   const tab = ([view, { name }]) =>
-    h('a', { href: `#/${view}`, 'aria-current': view === route.view && 'page' }, name,
+    h('a', { href: `#/${view}${engineOf(view) ? `/${engineOf(view)}` : ''}`, 'aria-current': view === route.view && 'page' },
+      engineOf(view) ? 'Engine' : name,
       view === 'incidents' && counter(fleet.open_incidents, 'bad', ' open'),
       view === 'runs' && counter(fleet.awaiting.length, 'warn', ' waiting'));
   const offered = ([view, { unused }]) => view === route.view || !unused?.(fleet, traffic);

@@ -83,6 +83,15 @@ export const distinct = (holds) => [...new Map(holds.map((one) => [one.reason, o
 export const isSingleHost = (fleet) => fleet.cluster.members.length === 1;
 
 /**
+ * The service, if Fettle has only one engine.
+ * @template {{nodes: unknown[], summary?: object}} T
+ * @param {{services: T[]}} fleet
+ * @returns {T | undefined}
+ */
+export const onlyEngine = ({ services }) =>
+  (services.length === 1 && services[0].nodes.length === 1 && services[0].summary ? services[0] : undefined);
+
+/**
  * `container llm2`; empty if the spec names neither a unit nor a container.
  * @param {{unit?: string, container?: string}} node
  */
@@ -153,7 +162,16 @@ export function headline(fleet, nodes) {
   return [tone === 'bad' ? tone : 'warn', `${hosts} lost. ${text}`];
 }
 
+export const CONDITION_TONES = {
+  healthy: 'good', paused: 'idle', unknown: 'idle', starting: 'busy', impaired: 'warn', down: 'bad',
+};
+
 function stateOfNodes(fleet, nodes) {
+  const { condition, headline: words } = onlyEngine(fleet)?.summary ?? {};
+  if (condition === 'healthy' && fleet.open_incidents > 0) {
+    return [fleet.critical.length > 0 ? 'bad' : 'warn', `${words}, but an incident is open`];
+  }
+  if (condition) return [CONDITION_TONES[condition] ?? 'idle', words];
   const dead = fleet.services.filter((one) => one.total > 0 && one.serving === 0);
   if (dead.length > 0) return ['bad', `No node serves ${few(dead.map((one) => one.name))}`];
   const failing = fleet.services.filter((one) => one.outage);

@@ -1,11 +1,12 @@
 // Views of nodes: the table, and one node with its traffic, votes and probes.
 import { agreementCard } from './agreement.js';
 import { h } from './dom.js';
+import { serviceOfOnly, summaryLines } from './engine.js';
 import { gpusCard } from './gpus.js';
 import { nextLine, runCard, traceCard } from './history.js';
 import { nodeOrders } from './orders.js';
 import {
-  NODE_STATES, distinct, isSingleHost, matching, nextAct, pageOf, runsAs, toneOf,
+  CONDITION_TONES, NODE_STATES, distinct, isSingleHost, matching, nextAct, pageOf, runsAs, toneOf,
 } from './model.js';
 import {
   badge, card, empty, errorBars, facts, hashOf, heading, latencyLine, link, mark, muted, pager,
@@ -42,8 +43,11 @@ function votes(node) {
 
 export function nodeTable(app, rows) {
   return table('Nodes', rows, {
-    Node: (node) => [link('nodes', node.name),
-      h('small', [node.service, node.host, node.zone, runsAs(node)].filter(Boolean).join(' · '))],
+    Node: (node) => {
+      const isOnly = serviceOfOnly(app.fleet, node.name);
+      return [link('nodes', node.name, isOnly ? node.service : node.name),
+        h('small', [!isOnly && node.service, node.host, node.zone, runsAs(node)].filter(Boolean).join(' · '))];
+    },
     Verdict: (node) => [badge(node.verdict), ' ',
       muted(node.stale ? 'stale' : ['for ', since(node.since)]),
       node.verdict !== 'healthy' && h('small.reason', node.reason),
@@ -133,16 +137,18 @@ export function nodeView(app) {
   const node = app.nodes.find(({ name }) => name === id);
   if (!node) return [heading(id), empty('The spec has no node of this name.')];
   const incident = app.fleet.incidents.find((one) => one.node === id);
+  const own = serviceOfOnly(app.fleet, id)?.summary;
   return [
-    heading(id, badge(node.verdict), node.stale && badge('stale')),
-    h('div.card', node.reason && h('p.lead', node.reason), facts([
-      ['Service', h('a', { href: hashOf('nodes', { service: node.service }) }, node.service)],
+    own ? h('div.summary', h('div', h('h1', mark(CONDITION_TONES[own.condition]), own.headline), summaryLines(own)))
+      : heading(id, badge(node.verdict), node.stale && badge('stale')),
+    h('div.card', !own && node.reason && h('p.lead', node.reason), facts([
+      ['Service', !own && h('a', { href: hashOf('nodes', { service: node.service }) }, node.service)],
       ['Traffic', traffic(node)], ['Verdict since', time(node.since)], ['Address', node.address],
-      ['Host', node.host], ['Runs as', runsAs(node)], ['Zone', node.zone],
-      ['Role', capital(node.role)],
+      ['Host', !isSingleHost(app.fleet) && node.host], ['Runs as', runsAs(node)], ['Zone', node.zone],
+      ['Role', !own && capital(node.role)],
       ['Stands in for', node.stands_for],
       ['Last incident', incident && link('incidents', incident.id, `Incident ${incident.id}`)]]),
-    nextLine(node), nodeOrders(app, node)),
+    !own && nextLine(node), nodeOrders(app, node)),
     withDetail(app, `nodes/${id}/why`,
       (why) => [whyCard(why), traceCard(why), why.runs.map((run) => runCard(app, run))]),
     node.steered && trafficCard(app), requestsCard(app),

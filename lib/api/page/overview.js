@@ -1,8 +1,9 @@
 // The first view: how the fleet is, how its users fare, what needs a person, and what Fettle is doing.
 import { h } from './dom.js';
+import { summaryLines } from './engine.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
-  NODE_STATES, headline, impact, isSingleHost, leadIncident, leadingCause, observing,
+  NODE_STATES, headline, impact, isSingleHost, leadIncident, leadingCause, observing, onlyEngine,
   openIncidents, rowsOf, stateOf, toneOf,
 } from './model.js';
 import { nodeTable, stateWords } from './nodes.js';
@@ -24,7 +25,8 @@ const more = (view, text) => h('a', { href: `#/${view}` }, text);
 function summary(app) {
   const { fleet, nodes, fresh } = app;
   const [tone, text] = headline(fleet, nodes);
-  const cause = leadingCause(fleet);
+  const engine = onlyEngine(fleet);
+  const cause = !engine && leadingCause(fleet);
   const source = fresh.own ? `As ${fleet.member} sees it` : 'Last known';
   const { members } = fleet.cluster;
   const serving = fleet.services.reduce((sum, one) => sum + one.serving, 0);
@@ -35,8 +37,9 @@ function summary(app) {
     h('div',
       h('h1', mark(fresh.warning ? 'idle' : tone), fresh.warning ? `${source}: ${text}` : text),
       cause && h('p.text', prose(cause)),
-      h('p.muted', [impact(nodes), rescueLine(app)].filter(Boolean).join(' '))),
-    h('div.figures', figure('nodes', 'Nodes serving', serving, nodes.length),
+      engine && summaryLines(engine.summary),
+      h('p.muted', [!engine && impact(nodes), rescueLine(app)].filter(Boolean).join(' '))),
+    h('div.figures', !engine && figure('nodes', 'Nodes serving', serving, nodes.length),
       figure('incidents', 'Open incidents', fleet.open_incidents),
       !isSingleHost(fleet) && figure('members', 'Members up', up, members.length)));
 }
@@ -145,10 +148,14 @@ export function overviewView(app) {
   const lead = leadIncident(fleet);
   const rollouts = fleet.rollouts.filter((one) => one.started_at && !one.finished_at);
   const rows = rowsOf(nodes, route);
-  const nodesCard = nodes.length > 0 && card('Nodes, worst first',
-    more('nodes', nodes.length === 1 ? 'Details' : `All ${count(nodes.length, 'node')}`),
-    nodeTable(app, rows));
+  const hasReplicas = fleet.services.some((one) => one.nodes.length > 1);
+  const nodesCard = nodes.length > 1 && card(hasReplicas ? 'Nodes, worst first' : 'Engines',
+    more('nodes', `All ${count(nodes.length, hasReplicas ? 'node' : 'engine')}`), nodeTable(app, rows));
   const allFit = rows.length === nodes.length; // then the table says more than the services' tiles
+  if (onlyEngine(fleet)) {
+    return [summary(app), notices(app), lead && leadCard(app, lead), trafficCard(app), requestsCard(app),
+      incidentsCard(app, lead)];
+  }
   return [summary(app), notices(app), trafficCard(app), allFit && nodesCard, requestsCard(app),
     h('div.columns',
       h('div.stack', servicesCard(app), rollouts.length > 0 &&

@@ -11,6 +11,7 @@
 #include "api/views/host_views.h"
 #include "api/views/probe_findings.h"
 #include "api/views/spec_findings.h"
+#include "api/views/summary.h"
 #include "api/views/unknown_servers.h"
 #include "api/views/views.h"
 #include "base/text.h"
@@ -38,14 +39,17 @@ void correct_steering(ordered_json& check, const RequestsHeard& balancer) {
     // A reload may have delayed that one poll, so `fettle doctor` waits for a better one.
     check.update({{"well", false},
                   {"text", "its nodes could not be taken out of traffic: " + balancer.unreachable},
-                  {"pending", true}});
+                  {"pending", true},
+                  {"detail", false}});
   } else if (!balancer.polled) {
     check.update({{"well", nullptr},
                   {"text", "its load balancer has not been checked yet"},
-                  {"pending", true}});
+                  {"pending", true},
+                  {"detail", false}});
   } else if (!balancer.confirmed) {
     check.update({{"well", nullptr},
-                  {"text", "it is unknown whether its nodes could be taken out of traffic"}});
+                  {"text", "it is unknown whether its nodes could be taken out of traffic"},
+                  {"detail", false}});
   }
 }
 
@@ -82,9 +86,13 @@ class Doctor {
   ordered_json checks() {
     for (const core::ServiceSpec& service : state_.spec.services) {
       about_ = service.name;
+      const bool is_stopped = core::is_service_stopped(state_, service);
+      const std::size_t first = checks_.size();
       stops(service);
-      if (core::is_service_stopped(state_, service)) continue;
-      outage(service.name);
+      if (!is_stopped) outage(service.name);
+      // The service's summary says the same.
+      for (std::size_t i = first; i < checks_.size(); ++i) checks_[i]["detail"] = true;
+      if (is_stopped) continue;
       for (const SpecFinding& one : spec_findings(state_, service, self_)) {
         add_problem(one.fails, one.text);
       }
@@ -102,8 +110,8 @@ class Doctor {
       }
       if (service.traffic.kind.empty()) {
         add(std::nullopt,
-            "it has no `traffic` in the spec: Fettle alerts on a fault, and takes "
-            "nothing out");
+            "clients reach it directly, so Fettle neither sees nor saves their requests. For that, "
+            "give it `traffic` in the spec, or run: fettle setup --in-place");
       } else {
         reach(service);
         requests(service);
@@ -116,7 +124,10 @@ class Doctor {
       add(std::nullopt, one.text);
       checks_.back().update(ordered_json{{"warning", one.warns}, {"cause", one.cause}});
     }
-    for (const HostCheck& check : host_checks(state_, self_, looks_)) add(check.well, check.text);
+    for (const HostCheck& check : host_checks(state_, self_, looks_)) {
+      add(check.well, check.text);
+      if (check.is_detail) checks_.back()["detail"] = true;
+    }
     return std::move(checks_);
   }
 
@@ -126,7 +137,13 @@ class Doctor {
                        {"well", well ? ordered_json(*well) : ordered_json(nullptr)},
                        {"text", std::move(text)},
                        {"warning", false},
-                       {"pending", false}});
+                       {"pending", false},
+                       {"detail", well.value_or(false)}});
+  }
+
+  void add_detail(std::string text) {
+    add(std::nullopt, std::move(text));
+    checks_.back()["detail"] = true;
   }
 
   void add_problem(bool fails, std::string text) {
@@ -219,7 +236,7 @@ class Doctor {
     } else if (std::ranges::none_of(service.probes, &core::ProbeSpec::asks_model)) {
       return;
     } else if (service.model.id.empty()) {
-      add(std::nullopt, "without `model: {id: NAME}` another model there is no fault");
+      add_detail("without `model: {id: NAME}` another model there is no fault");
     } else if (!service.model.previous.empty()) {
       add(std::nullopt, "its nodes may still serve " + service.model.previous +
                             ". Remove `model.previous` once the rename is done");
@@ -271,6 +288,7 @@ class Doctor {
     if (gateway && (!heard.polled || !heard.unreachable.empty())) return;  // reach() says so
     if (!heard.problem.empty())
       return add(false, "the request log does not arrive: " + heard.problem);
+    if (heard.count == 0 && gateway) return add_detail("no request has reached the gateway yet");
     if (heard.count == 0) {
       return add(std::nullopt, "no request has come since " + self_ +
                                    " started. To send one: fettle doctor --through URL");
@@ -285,11 +303,13 @@ class Doctor {
     add(routed, routed ? "alerts go to " + state_.spec.route.receiver +
                              ". To try it: fettle alert test " + state_.spec.route.receiver
                        : "nobody is alerted of faults: the spec has no `route`");
+    checks_.back()["detail"] = false;
     if (!routed) checks_.back()["cause"] = "no_route";
     if (const std::string host = routed ? unwatched_gateway_host(state_) : ""; !host.empty()) {
-      add_problem(false, "nobody would be alerted if " + host +
-                             " failed, although users depend on its gateway. Add a `deadman` to "
-                             "the spec, or a gateway on a second host");
+      add_problem(false, "if " + host +
+                             " goes off, you get no alert. To add a heartbeat, put `deadman: "
+                             "{receiver: NAME}` into the spec, with the receiver of an outside "
+                             "monitor");
       checks_.back()["cause"] = "no_deadman";
     }
     for (const auto& [about, id] : state_.troubles) {
@@ -327,10 +347,14 @@ ordered_json doctor_view(const Snapshot& snapshot,
                        {"socket", service.traffic.place},
                        {"backends", core::list_option(service.traffic.options, "backend")}});
   }
+  ordered_json summaries = ordered_json::object();
+  for (const core::ServiceSpec& service : snapshot.state->spec.services)
+    summaries[service.name] = service_summary_view(*snapshot.state, service);
   return {{"well", well},
           {"marks", std::move(marks)},
           {"checks", std::move(checks)},
-          {"haproxy", std::move(haproxy)}};
+          {"haproxy", std::move(haproxy)},
+          {"summaries", std::move(summaries)}};
 }
 
 std::string with_balancer_checks(std::string view,
@@ -345,8 +369,8 @@ std::string with_balancer_checks(std::string view,
         });
     if (last == checks.rend()) continue;
     auto at = static_cast<std::ptrdiff_t>(checks.rend() - last);
-    for (const auto* texts :
-         {&balancer.faults, &balancer.passed, &balancer.limits, &balancer.warnings}) {
+    for (const auto* texts : {&balancer.faults, &balancer.passed, &balancer.limits,
+                              &balancer.details, &balancer.warnings}) {
       const bool decided = texts == &balancer.faults || texts == &balancer.passed;
       const ordered_json well = decided ? ordered_json(texts == &balancer.passed) : ordered_json();
       for (const std::string& text : *texts) {
@@ -354,7 +378,8 @@ std::string with_balancer_checks(std::string view,
                                                           {"well", well},
                                                           {"text", text},
                                                           {"warning", texts == &balancer.warnings},
-                                                          {"pending", false}});
+                                                          {"pending", false},
+                                                          {"detail", texts == &balancer.details}});
       }
     }
     const auto steering =

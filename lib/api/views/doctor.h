@@ -16,9 +16,9 @@ namespace fettle::api {
 using LooksAt = std::function<std::vector<core::ProbeLooks>(const std::string& node)>;
 
 /// `checks`: each with `about` (a service, or `fettle`), `well` (true, false, or null: worth
-/// knowing), `text`, `warning` and `pending` (docs/reference/api.md);
-/// `well`: none of them is false; `marks`: of the newest questions heard.
-/// `heard`: of the directors on this host.
+/// knowing), `text`, `warning`, `pending` and `detail` (docs/reference/api.md); `summaries`: by
+/// service; `well`: none of them is false; `marks`: of the newest questions heard. `heard`: of the
+/// directors on this host.
 nlohmann::ordered_json doctor_view(const Snapshot& snapshot,
                                    const std::map<std::string, RequestsHeard>& heard,
                                    const LooksAt& looks);

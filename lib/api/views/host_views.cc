@@ -98,7 +98,8 @@ void add_notes(ordered_json& checks, const Backend& backend, const char* reading
                       {"well", nullptr},
                       {"text", (before + few(names)).append(after).append(text)},
                       {"warning", warns},
-                      {"pending", false}});
+                      {"pending", false},
+                      {"detail", std::string_view(reading) == core::kSpinLimit}});
   }
 }
 
@@ -197,7 +198,7 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
     const auto& hosts = core::lookers_from(node, core::From::Host);
     if (std::find(hosts.begin(), hosts.end(), self) == hosts.end()) continue;
     if (std::string note = untimed_start_note(state, name); !note.empty())
-      checks.emplace_back().text = std::move(note);
+      checks.push_back({std::nullopt, std::move(note), true});
     const std::vector<core::ProbeLooks> own = results(name);
     for (const core::ProbeSpec& probe : host_probes_for(state, node)) {
       const core::ProbeLooks* result = result_of(own, probe.name);
@@ -217,6 +218,7 @@ std::vector<HostCheck> host_checks(const core::State& state, const std::string& 
     check.text += few(names);
     if (nothing) check.text += ": " + why;
     if (!nothing) check.well = true;
+    check.is_detail = kind != "process";
   }
   return checks;
 }
@@ -242,7 +244,8 @@ std::string with_host_limits(std::string view, const Backend& backend) {
                                 {"well", log ? ordered_json(true) : ordered_json()},
                                 {"text", text},
                                 {"warning", !log && log.error().code != Code::NotFound},
-                                {"pending", false}});
+                                {"pending", false},
+                                {"detail", log || log.error().code == Code::NotFound}});
   add_notes(document["checks"], backend, core::kSpinLimit, "a spinning hang of ",
             " is confirmed after ");
   add_notes(document["checks"], backend, core::kIdleUnknown,

@@ -27,6 +27,7 @@ std::vector<ProbeFinding> host_findings(const core::State& state, const core::Se
 struct HostCheck {
   std::optional<bool> well;
   std::string text;
+  bool is_detail = false;  // as are all that pass
 };
 /// What the member `self` reads of the nodes on its own host, and why it reads nothing.
 std::vector<HostCheck> host_checks(const core::State& state, const std::string& self,

@@ -9,6 +9,7 @@
 #include "api/views/explanations.h"
 #include "api/views/or_null.h"
 #include "api/views/rollout_views.h"
+#include "api/views/summary.h"
 #include "api/views/unknown_servers.h"
 #include "core/cluster/lease.h"
 #include "core/health/history.h"
@@ -58,7 +59,8 @@ std::string_view mode_of(const core::ServiceSpec& service) {
 }
 
 std::string shown_reason(const core::State& state, const core::NodeState& node) {
-  return node.stop ? core::operator_stop_in_words(state, node) : node.reason;
+  if (node.stop) return core::operator_stop_in_words(state, node);
+  return node.reason == core::kNoViewYet ? "waiting for the first check" : node.reason;
 }
 
 ordered_json stop_view(const core::NodeState& node) {
@@ -86,6 +88,7 @@ ordered_json node_brief(const core::State& state, const core::NodeSpec& spec) {
   add_diversion(view, state, spec.name);
   view["host"] = spec.host;
   add_unit(view, spec.unit);
+  add_parts(view, state, spec);
   view["next_act"] = next_act_view(state, spec.name);
   return view;
 }
@@ -140,7 +143,8 @@ ordered_json services_view(const core::State& state) {
                     {"healthy", healthy},
                     {"serving", core::serving_of(state, service.name).serving},
                     {"total", service.nodes.size()},
-                    {"nodes", std::move(nodes)}});
+                    {"nodes", std::move(nodes)},
+                    {"summary", service_summary_view(state, service)}});
   }
   return list;
 }
@@ -264,7 +268,6 @@ ordered_json node_view(const core::State& state, const std::string& name) {
   ordered_json view = node_brief(state, *spec);
   view["service"] = node.service;
   view["server"] = spec->server;
-  add_parts(view, state, *spec);
   view["zone"] = spec->zone;
   view["observers"] = node.observers;
   view["work_planned"] = state.nodes.at(name).work.has_value();
@@ -409,7 +412,8 @@ ordered_json why_view(const core::State& state, const std::string& name) {
       {"activity", activity_view(state, name)},
       {"stop_guards", stop_guards_view(state, name)},
       {"hang_limit", hang_limit_view(state, name)},
-      {"single_host", is_single_host(state)}};
+      {"single_host", is_single_host(state)},
+      {"summary", node_summary_view(state, name)}};
   add_diversion(view, state, name);
   const core::NodeSpec& spec = *core::spec_of(state, name);
   view["host"] = spec.host;

@@ -128,7 +128,7 @@ async function setUp() {
 
 /** The gateway continues no stream before its proof. Waiting for whole intervals keeps the phase. */
 async function awaitProof() {
-  const isOpen = async () => /the proof (goes on|begins|for its engine has not ended)/.test(await sh(`${cli} doctor || true`));
+  const isOpen = async () => /the proof (goes on|begins)|has not ended yet/.test(await sh(`${cli} doctor || true`));
   for (const end = now() + SET_UP; now() < end && await isOpen();) await sleep(guard.interval);
 }
 

@@ -56,7 +56,7 @@ TEST(Departure, WithoutAnIdleMomentRunningRequestsGetAnErrorThatClientsRetry) {
   EXPECT_EQ(waiting.status, 503);
   EXPECT_EQ(waiting.error(), "maintenance");
   EXPECT_TRUE(streaming.aborted);
-  EXPECT_TRUE(streaming.bytes.contains("Send the request again"));
+  EXPECT_TRUE(streaming.bytes.contains("in maintenance. Please retry."));
   EXPECT_EQ(site.status_of(kReadyPath), 503);
 }
 

@@ -37,7 +37,7 @@ bool Promises::must_be_held(const Request& request, const std::string& error) co
   const Scenario& scenario = play_.scenario;
   const bool may_fail_twice =
       scenario.has_fatal_request() || (scenario.faulty.size() > 1 && !scenario.crashes());
-  if (may_fail_twice && error.contains("Twice a node failed")) return false;
+  if (may_fail_twice && error.contains("The server failed twice")) return false;
   return scenario.returns != Return::Never && !scenario.loses_power() && !request.fatal &&
          play_.clock.now() < play_.fates[request.id].asked_at + kHeldFor && can_be_rescued(request);
 }

@@ -58,7 +58,7 @@ class Box {
 
   /** Whatever its exit code. */
   async doctor() {
-    return (await this.host.run('fettle', 'doctor').catch((error) => error.message)).replace(/\s+/g, ' ');
+    return (await this.host.run('fettle', 'doctor', '--verbose').catch((error) => error.message)).replace(/\s+/g, ' ');
   }
 
   /** It becomes a black hole: `survivor` gets no reset, and not even ARP tells it that the box is gone. */

@@ -190,7 +190,7 @@ class Site {
 
   /** Whatever its exit code, and however it breaks its lines. */
   untilDoctorSays(pattern, ...args) {
-    const doctor = () => this.fettle('doctor', ...args).catch((error) => error.message);
+    const doctor = () => this.fettle('doctor', '--verbose', ...args).catch((error) => error.message);
     return this.until(doctor, (text) => pattern.test(text.replace(/\s+/g, ' ')));
   }
 

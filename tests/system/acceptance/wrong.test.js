@@ -110,7 +110,7 @@ const incidentsAt = async (site) => JSON.parse(await site.get('/v1/incidents')).
 /** A warning is an incident of Fettle's own, whose reason begins with the node. */
 const subjectOf = ({ node, reason }) => node || reason.split(':')[0];
 const distanceFromPeers = async (site, name) => JSON.parse(await site.get(`/v1/nodes/${name}`)).agreement?.models[0]?.from_peers ?? null;
-const doctor = (site) => site.fettle('doctor').catch((error) => error.message);
+const doctor = (site) => site.fettle('doctor', '--verbose').catch((error) => error.message);
 
 async function assertAllAgree(site) {
   for (const { name } of site.nodes) await site.until(() => distanceFromPeers(site, name), (distance) => distance !== null);

@@ -112,7 +112,7 @@ test('agents watch, isolate at their director, and keep their links when the lea
     await group.fettle('a2', 'kv', 'lock', 'vip', '--', 'touch', marker);
     assert.ok(require('node:fs').existsSync(marker), 'a lease is held by a client of an agent');
     await group.fettle('a2', 'freeze', '--for', '1m');
-    assert.match(await group.fettle('a1', 'status'), /FROZEN: everything until .* by .* on a2/);
+    assert.match(await group.fettle('a1', 'status'), /NO REPAIRS \(fettle freeze\): everything until .* by .* on a2/);
     for (const command of [
       ['kv', 'get', 'x'], ['kv', 'put', 'x', '2'], ['isolate', 'chat-b'], ['member', 'remove', 'm1'],
       ['member', 'transfer'], ['snapshot', 'save', marker], ['unfreeze'],

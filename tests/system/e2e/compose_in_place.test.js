@@ -156,7 +156,7 @@ async function setsUp(project) {
   await project.shows(`docker inspect -f '{{.State.Health.Status}}' ${LLAMA}`, /^healthy/);
   const fettled = await project.pidIn(LLAMA, 'fettled');
   assert.match(await project.root(`cat /proc/${fettled}/status`), /^Uid:\s+4343/m);
-  await project.shows('fettle --name llama doctor', /Xids come from NVML/);
+  await project.shows('fettle --name llama doctor --verbose', /Xids come from NVML/);
   await project.sh('fettle --name llama alert test oncall; grep -q test /srv/alerts');
 }
 

@@ -107,7 +107,7 @@ test('a member that is cut off touches nothing and says so; the others go on; it
       await assert.rejects(group.fettle(CUT, 'members'), /STALE: the state of the cluster as this member knew it \d+ s ago/);
       await assert.rejects(group.fettle(CUT, 'status'), (error) => {
         assert.match(error.message, /exit 3\n/);
-        assert.match(error.message, /note: no leader is known: this member isolates and restores no node/);
+        assert.match(error.message, /note: +no leader is known: this member isolates and restores no node/);
         assert.match(error.message, /OWN VIEW: \w+ has had no leader/);
         return true;
       });

@@ -53,12 +53,12 @@ async function assertShown(site) {
       [true, why.diversion, 'healthy', 'in_service']);
   }
   assert.deepStrictEqual([nodes[1].diverted, nodes[1].diversion], [false, null]);
-  assert.match(await site.fettle('status'), /3 healthy, 1 diverted$/m);
+  assert.match(await site.fettle('status'), /3 of 3 can serve requests[^]*cause: +a gets no new requests for now/);
   for (const table of ['status', 'nodes']) {
     const rows = (await site.fettle(table)).split('\n').filter((row) => /\sdiverted\s/.test(row));
     assert.match(rows.join('\n'), /^.*\ba\b.*healthy.*diverted.*$/, table);
   }
-  const text = await site.fettle('why', 'a');
+  const text = await site.fettle('why', 'a', '--verbose');
   assert.match(text, /a of chat: healthy.*, diverted: gets no new requests/);
   assert.match(text, new RegExp(`suspect: +${STANDS}`));
   assert.match(text, /fettle restore a/);
@@ -112,7 +112,7 @@ describe('divert', { concurrency: 2 }, () => {
   story('a freeze prevents a diversion, until it ends', async (site) => {
     await site.fettle('freeze', '--reason', 'a test');
     site.node('a').setFault('hang');
-    await eventually(async () => assert.match(await site.fettle('why', 'a'), /not diverted: .*(frozen|freeze)/));
+    await eventually(async () => assert.match(await site.fettle('why', 'a', '--verbose'), /not diverted: .*(frozen|freeze)/));
     await keepsWeight(site, 'a');
     assert.deepStrictEqual(await kindsOf(site, 'a'), []);
     await site.fettle('unfreeze');

@@ -24,7 +24,7 @@ services:
 const read = (/** @type {Host} */ host, name) => fs.readFileSync(host.file(name), 'utf8');
 const change = (/** @type {Host} */ host, line) => host.fettle(line, '--config', host.config, '--yes');
 const stop = (/** @type {Host} */ host) => host.scene.processes.kill(host.name).exit;
-const doctor = async (/** @type {Host} */ host) => (await host.fettle('doctor').catch((error) => error.message)).replace(/\s+/g, ' ');
+const doctor = async (/** @type {Host} */ host) => (await host.fettle('doctor', '--verbose').catch((error) => error.message)).replace(/\s+/g, ' ');
 
 const untilMembers = (/** @type {Host} */ host, ...wanted) => eventually(async () => assert.deepStrictEqual(
   (await host.json('members')).members.map(({ name, role, address }) => `${name} ${role} ${address ?? ''}`.trim()).sort(), wanted));

@@ -61,7 +61,7 @@ test('--check cannot tell while no quorum has a view', { timeout: 60000 }, () =>
     await site.startFettle();
     const said = await check(site.files.socket);
     assert.strictEqual(said.code, CHECK.unknown);
-    assert.strictEqual(said.said, 'UNKNOWN: no quorum has a view yet of chat\n');
+    assert.strictEqual(said.said, 'UNKNOWN: waiting for the first check of chat\n');
   }));
 
 test('the numbers follow a backend that dies and comes back; --check follows too',

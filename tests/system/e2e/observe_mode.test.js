@@ -14,8 +14,8 @@ async function hangIsOnlyRecorded(site) {
   await eventually(async () => assert.ok((await site.view('why', 'a')).diversion?.would_since));
   const why = await site.view('why', 'a');
   assert.deepStrictEqual([why.mode, why.diverted, why.diversion.since], ['observe', false, null]);
-  assert.match(await site.fettle('why', 'a'), /chat only observes[^]*would be diverted: since/);
-  assert.match(await site.fettle('status'), /It only observes[^]*\ba\b.*yes \(would divert\)/);
+  assert.match(await site.fettle('why', 'a', '--verbose'), /chat only observes[^]*would be diverted: since/);
+  assert.match(await site.fettle('status'), /Fettle only observes[^]*\ba\b.*yes \(would divert\)/);
   const body = await site.get('/metrics');
   assert.match(body, /^fettle_node_diverted\{service="chat",node="a"\} 0$/m);
   assert.match(body, /^fettle_diversions_total\{cause="waiting"\} 0$/m);
@@ -37,7 +37,7 @@ async function hangIsOnlyRecorded(site) {
 async function deathIsOnlyRecorded(site) {
   site.node('b').stop();
   await eventually(async () => assert.match(await site.fettle('incidents'), /chat\/b .*would have been .*isolated/));
-  assert.match(await site.fettle('why', 'b'), /would do: builtin-isolate \(observe\)/);
+  assert.match(await site.fettle('why', 'b', '--verbose'), /would do: builtin-isolate \(observe\)/);
   assert.deepStrictEqual([(await site.balancer.states()).b, await site.balancer.weight('b')], ['ready', WEIGHT]);
 }
 

@@ -25,7 +25,7 @@ describe('an outage', { concurrency: 5 }, () => {
       assert.match(fired.text, /^chat is down: \d+ of \d+ requests failed or stood still within a minute/);
       assert.match(await site.fettle('status'), /service chat is down: \d+ of \d+ requests/);
       await assert.rejects(site.fettle('status', '--check'), /exit 2\nCRITICAL: down: chat/);
-      await assert.rejects(site.fettle('doctor'), /BAD +it is down/);
+      await assert.rejects(site.fettle('doctor'), /exit 1\nchat is down: \d+ of \d+ requests/);
 
       for (const node of site.nodes) node.setFault('');
       await untilAlert(site, 'its end', (one) => one.status === 'resolved');
@@ -41,7 +41,7 @@ describe('an outage', { concurrency: 5 }, () => {
       assert.match(fired.text, new RegExp(`${name} is down`));
       assert.match(await site.fettle('status'), /service chat is down/);
       await assert.rejects(site.fettle('status', '--check'), /exit 2\nCRITICAL/);
-      await assert.rejects(site.fettle('doctor'), new RegExp(`BAD .*${name} is down`));
+      await assert.rejects(site.fettle('doctor', '--verbose'), new RegExp(`BAD .*${name} is down`));
     }));
   }
 

@@ -43,6 +43,19 @@ test('the headline says the worst thing, and is green only if all is well', asyn
   assert.equal(said({ ...fleetOf(), services: [] }), 'idle: No services yet');
 });
 
+test('the headline of an only engine is its summary, and has no nodes', async () => {
+  const { headline, nodesOf } = await load('model');
+  const said = (summary, more) => {
+    const fleet = { ...fleetOf(), ...more };
+    Object.assign(fleet.services[0], { summary }).nodes.pop();
+    return headline(fleet, nodesOf(fleet)).join(': ');
+  };
+  const healthy = { condition: 'healthy', headline: 'chat is healthy' };
+  assert.equal(said(healthy), 'good: chat is healthy');
+  assert.equal(said({ condition: 'down', headline: 'chat is frozen' }), 'bad: chat is frozen');
+  assert.equal(said(healthy, { open_incidents: 1 }), 'warn: chat is healthy, but an incident is open');
+});
+
 test('a node that is down and still gets traffic is named first', async () => {
   const { impact } = await load('model');
   const down = (name, gets) => ({ name, verdict: 'down', steered: true, gets_traffic: gets });

@@ -96,7 +96,7 @@ async function becomesGroup(host, sh) {
   await sh('fettle isolate chat-b');
   assert.match(await sh(GROUP), /cannot reach the loopback address of chat-a, chat-b/);
   assert.strictEqual(await sh('stat -c %a /etc/fettle/tls/*.key'), '600\n600\n');
-  assert.match(await sh('fettle why chat-b'), /isolated by an operator/);
+  assert.match(await sh('fettle why chat-b'), /out of traffic on purpose[^]*An operator took it out/);
   assert.match(await sh('fettle drill report chat-kill'), /passed/);
   await sh('fettle snapshot save /srv/state');
   assert.strictEqual((await ask('snapshot inspect /srv/state')).cluster, 'prod');

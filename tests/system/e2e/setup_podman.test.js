@@ -124,7 +124,7 @@ test('engines that publish no port, and that nginx knows by name', OPTIONS, (t) 
     const { changes } = plan.balancers[0];
     await host.put(CONFIG, edited(changes, config));
     await sh(runNginx(optionsIn(changes), ''));
-    await until("fettle status | grep '2 healthy'; fettle doctor | grep 'could be taken out'");
+    await until("fettle status | grep 'is healthy: 2 of 2'; fettle doctor --verbose | grep 'could be taken out'");
 
     await t.test('doctor matches the request log to the names', () =>
       sh("fettle doctor --through http://127.0.0.1:8080/v1/models | grep 'arrived in the request log'"));
@@ -133,13 +133,13 @@ test('engines that publish no port, and that nginx knows by name', OPTIONS, (t) 
       await podman.run('stop', '--time', '0', 'a');
       await until("fettle nodes a | grep -w isolated; grep 'server .* down' /etc/nginx/fettle/chat.conf");
       await podman.run('start', 'a');
-      await until("fettle status | grep '2 healthy'; fettle status --check");
+      await until("fettle status | grep 'is healthy: 2 of 2'; fettle status --check");
     });
 
     await t.test('a killed one is restarted, and followed to its new address', async () => {
       await podman.crash('b');
       await until("podman inspect -f '{{.NetworkSettings.Networks.llm.IPAddress}}' b | grep . | grep -vx 10.89.7.2");
-      await until("fettle status | grep '2 healthy'; fettle status --check");
+      await until("fettle status | grep 'is healthy: 2 of 2'; fettle status --check");
     });
   }),
 );

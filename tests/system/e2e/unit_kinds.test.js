@@ -89,7 +89,7 @@ test('engines without a system unit', { skip: skipWithoutRoot(__filename), timeo
     await shows('fettle doctor', /Fettle cannot restart up\./);
     await host.put('/etc/fettle/fettled.yaml', memberWith('units: [alice/engine.service], users: [root, alice]'));
     await sh('systemctl reload fettled');
-    await shows('fettle doctor', /reads the processes of bare, supervised(,| and) user/);
+    await shows('fettle doctor --verbose', /reads the processes of bare, supervised(,| and) user/);
     for (const name of WATCHED) await shows(`fettle nodes ${name}`, /is healthy/);
   });
 
@@ -105,7 +105,7 @@ test('engines without a system unit', { skip: skipWithoutRoot(__filename), timeo
   await t.test('none notices a restart of fettled', async () => {
     const pids = await Promise.all(WATCHED.map(pidOf));
     await sh('systemctl restart fettled');
-    await shows('fettle doctor', /reads the processes of bare, supervised(,| and) user/);
+    await shows('fettle doctor --verbose', /reads the processes of bare, supervised(,| and) user/);
     assert.deepStrictEqual(await Promise.all(WATCHED.map(pidOf)), pids);
   });
 

@@ -19,7 +19,7 @@ story('an answer goes on when its server dies, and the other commands find the m
   await up.says(/Responses of reciter now go on/);
   assert.match(up.output, new RegExp(`Send requests to +http://127.0.0.1:${user.port}/v1\n`));
   assert.strictEqual((await request({ port: user.uiPort, path: '/', timeoutMs: WAIT_MS })).status, 200);
-  await eventually(async () => assert.doesNotMatch(await user.fettle(0, ['doctor']), /BAD|`route`/));
+  await eventually(async () => assert.doesNotMatch(await user.fettle(0, ['doctor', '--verbose']), /BAD|`route`/));
 
   const chat = await user.heldChat();
   const writer = servers.find((server) => server.held.length > 0);

@@ -43,8 +43,10 @@ story('a crash is repaired, the response goes on, and the worker ends with its e
   process.kill(user.processes(ENGINE)[0], 'SIGKILL');
   await user.isWhole(chat);
   assert.deepStrictEqual(user.processes(WORKER).map((pid) => pid === worker), [false]);
-  await up.says(/is resolved/);
-  const [, incident] = /Incident (\d+) of engine-/.exec(up.output);
+  await up.says(/inference is down[^]*inference is healthy/);
+  assert.doesNotMatch(up.output, /Incident|engine-|fettle-up/, 'one engine has one name');
+  const { incidents } = JSON.parse(await user.fettle(0, ['incidents', '--output', 'json']));
+  const incident = String(incidents.find((one) => one.node).id);
   assert.match(await user.fettle(0, ['incidents', incident]), /with mine/, 'the log is evidence');
 
   process.kill(-up.pid, 'SIGINT');

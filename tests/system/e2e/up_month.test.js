@@ -73,7 +73,7 @@ class Machine {
   async untilWell() {
     for (const name of NAMES) {
       await this.responds(name);
-      await this.shows(`fettle --name ${name} status`, /0 open incidents[^]*is healthy/);
+      await this.shows(`fettle --name ${name} status --verbose`, /is healthy[^]* 0 open incidents/);
     }
   }
 

@@ -77,7 +77,7 @@ class Box {
   }
 
   /** @param {RegExp} command as `status` shows it */
-  serves = (command) => this.shows('fettle status', new RegExp(`Command: .${command.source}.\n[^]*chat is healthy`));
+  serves = (command) => this.shows('fettle status', new RegExp(`chat is healthy[^]*Command: .${command.source}.\n`));
 }
 
 /** @param {string} title @param {object} limits @param {(box: Box) => Promise<void>} body @param {() => string} [engines] */

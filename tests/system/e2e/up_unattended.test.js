@@ -130,13 +130,13 @@ story('two names run side by side, one of them without a gateway', async (user) 
   await (await user.up(['--name', 'chat', ...SCRIPT])).says(/is healthy/);
   await shows(
       user, ['status'],
-      new RegExp(`^bare: [^]*:${port}/v1[^]*\nchat: [^]*:${
+      new RegExp(`^bare is [^]*:${port}/v1[^]*\nchat is [^]*:${
           user.port}/v1. Model: reciter. Command: .sh ./start`));
   assert.match(await user.fettle(2, ['incidents']), /Add --name bare or --name chat/);
   await shows(user, ['--name', 'bare', 'incidents'], /bare-/);
-  await shows(user, ['why', 'bare'], /^bare-\S+ of bare: /);
+  await shows(user, ['why', 'bare'], /^bare is /);
   await shows(user, ['nodes', 'chat'], /^chat-\S+ of chat at /);
-  await shows(user, ['why', '--name', 'chat'], /^chat-\S+ of chat: /);
+  await shows(user, ['why', '--name', 'chat'], /^chat is /);
   assert.match(
       await user.fettle(4, ['up', '--name', 'chat', ...SCRIPT]),
       /^chat runs already.*Stop it first/);
@@ -179,7 +179,7 @@ story('status hides no name, beside a `fettle up` without one', async (user) => 
   fs.chownSync(stopped, uid, gid);
   fs.writeFileSync(path.join(stopped, 'installed.json'), '{}');
 
-  await shows(user, ['status'], /service inference is healthy[^]*service chat is healthy/);
+  await shows(user, ['status'], /^inference is healthy[^]*^chat is healthy/m);
   await shows(user, ['status'], /code is installed, and does not run/);
   await shows(user, ['status', '--check'], /This leaves out chat\. For that, add --name chat/);
   assert.doesNotMatch(await user.fettle(0, ['--name', 'chat', 'status']), /code|inference/);
@@ -256,7 +256,7 @@ story('a new model and key are learned, and an edited file is reloaded', async (
   await user.isWhole(user.chat('hello'));
   const first = user.processes(ENGINE);
   write(user, 'version: 2\nmode: enforc\n', 'own.yaml');
-  await shows(user, ['status'], /last good file stays in force. own.yaml:2:[^]*only observes/);
+  await shows(user, ['status'], /only observes[^]*last good file stays in force. own.yaml:2:/);
   write(user, 'version: 2\n', 'own.yaml');
   await eventually(
       async () => assert.doesNotMatch(await user.fettle(0, ['status']), /observes|last good/));
@@ -264,7 +264,7 @@ story('a new model and key are learned, and an edited file is reloaded', async (
 
   write(user, `export VLLM_API_KEY=sk-new; exec ${engine(port, 'key=sk-new model=second')}`);
   await user.fettle(0, ['restart', 'inference']);
-  await shows(user, ['status'], /Model: second[^]*inference is healthy/);
+  await shows(user, ['status'], /inference is healthy[^]*Model: second/);
   await user.isWhole(
       user.chat('hello', {model: 'second', headers: {authorization: 'Bearer sk-new'}}));
   await eventually(() => user.fettle(0, ['doctor']));

@@ -65,7 +65,7 @@ test('the probe system', { timeout: 600000, skip: skipWithoutRoot(__filename) },
         /the program \/opt\/gone is missing/, `rm ${next}; systemctl daemon-reload`);
     });
     await t.test('doctor and the metrics show what is read', async () => {
-      const said = await host.sh('fettle doctor || true; curl -s http://127.0.0.1:7700/metrics');
+      const said = await host.sh('fettle doctor --verbose || true; curl -s http://127.0.0.1:7700/metrics');
       assert.match(said, /ok +gpu1 reads the disks of chat-a\n/);
       assert.match(said, /ok +the kernel's log can be read/);
       assert.match(said, /^fettle_disk_free_bytes\{node="chat-a",mount="\/srv\/models"\} 4194304$/m);

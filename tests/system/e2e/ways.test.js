@@ -170,7 +170,7 @@ class Box {
   /** The fault strikes during a stream, and a new process must serve. */
   async survives(fault) {
     // The manual says that a cut stream is lost until the proof has passed.
-    await eventually(async () => assert.match(await this.asOwner(`sleep 1; ${this.way.cli} doctor || true`), /a stream cut in/), WITHIN_MS);
+    await eventually(async () => assert.match(await this.asOwner(`sleep 1; ${this.way.cli} doctor --verbose || true`), /a stream cut in/), WITHIN_MS);
     const { loads } = this;
     await this.losesNothing(async () => {
       await this.asRoot(`tail -n 0 -f ${CLIENT_LOG} | { grep -q streams; ${fault}; }`);

@@ -29,7 +29,7 @@ const SHOWN = [
   [/^(\S+) is out of traffic.*/, '$1 gets no more requests'],
   [/^(\S+) is back in traffic.*/, '$1 gets requests again'],
   [/^Starting the engine again.*/, 'Restarting the server'],
-  [/.* now go on if their node crashes.*/, 'Ready: this model can continue an interrupted response'],
+  [/.* now go on after a crash.*/, 'Ready: this model can continue an interrupted response'],
 ];
 
 /** @typedef {{ok: boolean, healed: object | null, control: object | null, saved: object | null, duration_s: number, why: string[]}} Result */
@@ -70,7 +70,7 @@ class GatewayTrial extends Trial {
     const folder = `FETTLE_UP_DIR=${path.join(this.folder, name)}`;
     this.timeline.say('demo', `${folder} fettle ${args.join(' ')}`, 'dim');
     this.#follow(this.processes.start(name, 'env', [folder, this.binaries.fettle, ...args]).log);
-    await this.#untilPrints(/now go on if their node crashes/, since);
+    await this.#untilPrints(/now go on after a crash/, since);
   }
 
   /** @param {Result} result @returns {Promise<Request>} an uncut response */
