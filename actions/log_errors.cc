@@ -215,6 +215,7 @@ class Reader {
       return std::nullopt;
     const bool is_thrown = is_exception(text, ends_traceback) || line_matches(kCrash, lower);
     if (!is_thrown && line_matches(kGoesOn, lower)) return std::nullopt;
+    if (lower.starts_with("\nexception in thread \"")) return Form::Exception;  // Java's
     if (line_matches(kConsequence, lower)) return Form::Consequence;
     if (is_thrown) return Form::Exception;
     if (line_matches(kExit, lower)) return Form::Consequence;

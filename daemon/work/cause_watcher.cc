@@ -110,8 +110,11 @@ void CauseWatcher::note_process(Node& node, const core::Sample& sample) {
   node.ends.worker_killed_at = std::max(node.ends.worker_killed_at, ends.worker_killed_at);
   if (ends.memory_limit > 0 || !sample.processes.empty())
     node.ends.memory_limit = ends.memory_limit;
-  if (!is_news || !node.search) return;
-  Search& search = *node.search;
+  if (is_news && node.search) reopen(*node.search);
+}
+
+/// The fault has changed, so its first alert waits for another reading.
+void CauseWatcher::reopen(Search& search) {
   search.is_done = false;
   search.news_at = io::Loop::now() + cause_watcher::kLogSettlesWithin;
   if (search.read_at != core::kNever) search.read_at = search.news_at;
@@ -123,7 +126,8 @@ void CauseWatcher::note_failure(Node& node, const core::Sample& sample,
   Search& search = *node.search;
   if (sample.canary) search.awaits_canary = false;
   if (sample.host.stop == core::StopSign::Stopped) search.was_stopped = true;
-  if (judgement.counted == Refused || judgement.counted == Exited) search.is_dead = true;
+  const bool is_dead = judgement.counted == Refused || judgement.counted == Exited;
+  if (is_dead && !std::exchange(search.is_dead, true)) reopen(search);
   // A process that starts or stops fails probes with errors that explain nothing.
   if (search.was_stopped || node.started.ms != 0) return;
   if (judgement.counted == BadStatus || judgement.counted == BadBody) {

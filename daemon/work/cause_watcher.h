@@ -89,6 +89,7 @@ class CauseWatcher {
   void take_users_error(Node& node);
   void tick();
   void report(Node& node);
+  static void reopen(Search& search);
   static void take(Search& search, const core::Diagnosis& found);
   static void end_if_complete(Search& search);
 

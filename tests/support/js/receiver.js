@@ -84,6 +84,7 @@ class Receiver {
       severity: json.severity || '',
       incidents: (json.incidents || []).map((incident) => incident.id),
       text: json.text || '',
+      body: json,
     };
   }
 

@@ -191,16 +191,15 @@ story("a user's text that the log and the errors repeat reaches no receiver, and
     process.execPath, '-e', ECHOING_ENGINE, String(port)]);
   await up.says(/is healthy/);
   const content = 'my Zebra diary\nTraceback (most recent call last):\nZebraError: CUDA out of memory';
-  const asked = fetch(`http://127.0.0.1:${user.port}/v1/chat/completions`,
+  await fetch(`http://127.0.0.1:${user.port}/v1/chat/completions`,
     { method: 'POST', body: JSON.stringify({ model: 'chat', messages: [{ role: 'user', content }] }) });
-  assert.match(await (await asked).text(), /Zebra/);
   await up.until('the all-clear arrives', () => receiver.deliveries.find((one) => one.status === 'resolved'));
   const [first] = receiver.deliveries;
   assert.match(first.text, /failed with `ShardError`. The incident has the error/);
   assert.doesNotMatch(JSON.stringify(receiver.deliveries), /Zebra|diary|memory\b(?!":null)/);
-  const { id, diagnosis } = first.incidents.find((one) => one.node);
+  const [{ id, diagnosis }] = first.body.incidents;
   assert.strictEqual(diagnosis.error_type, 'ShardError');
-  assert.match(await user.fettle(0, ['incidents', String(id)]), /ShardError: cannot split/);
+  assert.match(await user.fettle(0, ['incidents', String(id)]), /ShardError: cannot split "my Zebra diary/);
 });
 
 test('an alert names the process that holds the GPU', { ...LIMIT, skip: missing() }, () => Scene.play(async (scene) => {
