@@ -14,7 +14,7 @@ constexpr int kExitBadUsage = 2;
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   if (argc > 1 && argv[1] == cli::setup::kExecUnitVerb)
     return cli::setup::exec_unit({argv + 2, argv + argc});
   CLI::App app("fettle: a watchdog and gateway for inference servers");
@@ -88,4 +88,9 @@ int main(int argc, char** argv) {
   prefer_member_of_up(app, chosen);
   explain_absent_fettled(app, chosen);
   return chosen.act();
+} catch (const nlohmann::json::exception& error) {
+  std::fprintf(stderr,
+               "A response is not as expected (JSON error %d). Is it from another program?\n",
+               error.id);
+  return EXIT_FAILURE;
 }

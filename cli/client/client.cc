@@ -37,13 +37,15 @@ std::string advice_on(const io::HttpFailure& failure) {
   return why.contains("SSL routines") ? " (is that the API's port? It is usually 7700)" : "";
 }
 
-/// An error that the daemon answered.
+/// An error that the daemon answered, or any other server.
 Error error_of(const io::HttpAnswer& answer) {
-  const ordered_json body = ordered_json::parse(answer.body, nullptr, false);
-  const bool ours = body.is_object() && body.contains("error") && body["error"].is_object();
-  if (!ours) return {Code::Io, "the daemon responded " + std::to_string(answer.status)};
-  const std::string code = body["error"].value("code", "");
-  const std::string text = body["error"].value("message", "");
+  const ordered_json body = parse_response(answer.body);
+  const auto text_in_error = [&](const char* key) -> std::string {
+    const bool is_there = body.contains("error") && body["error"].contains(key);
+    return is_there && body["error"][key].is_string() ? body["error"][key] : "";
+  };
+  const std::string code = text_in_error("code");
+  const std::string text = text_in_error("message");
   if (code == "path_not_allowed") return {Code::Io, text, ErrorCause::ClosedPath};
   for (std::uint8_t i = 0; i <= static_cast<std::uint8_t>(enum_last(Code{})); ++i) {
     if (to_string(static_cast<Code>(i)) == code) return {static_cast<Code>(i), text};
@@ -54,7 +56,7 @@ Error error_of(const io::HttpAnswer& answer) {
 Result<ordered_json> json_of(const io::HttpAnswer& answer) {
   constexpr int kFirstError = 300;
   if (answer.status >= kFirstError) return std::unexpected(error_of(answer));
-  ordered_json body = ordered_json::parse(answer.body, nullptr, false);
+  ordered_json body = parse_response(answer.body);
   if (body.is_discarded()) return fail(Code::Corrupt, "the daemon's response is no JSON");
   return body;
 }
@@ -88,6 +90,18 @@ class EventReader {
 };
 
 }  // namespace
+
+ordered_json parse_response(std::string_view body) {
+  constexpr int kDepthMax = 200;  // a copy of a value recurses
+  bool is_too_deep = false;
+  const auto is_kept = [&](int depth, ordered_json::parse_event_t /*event*/,
+                           ordered_json& /*value*/) {
+    is_too_deep = is_too_deep || depth > kDepthMax;
+    return !is_too_deep;
+  };
+  ordered_json value = ordered_json::parse(body, is_kept, false);
+  return is_too_deep ? ordered_json(ordered_json::value_t::discarded) : value;
+}
 
 std::string key_part(std::string_view key) {
   std::string path;
@@ -185,7 +199,8 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
     loop_.stop();
   });
   loop_.run();
-  if (auto* answer = std::get_if<io::HttpAnswer>(&*result)) return std::move(*answer);
+  if (auto* answer = std::get_if<io::HttpAnswer>(&*result))
+    return if_from_fettled(std::move(*answer));
   const std::string name = daemon_.server.empty() ? daemon_.socket : daemon_.server;
   const auto& failure = std::get<io::HttpFailure>(*result);
   if (name == Daemon{}.socket && failure.text.contains("permission denied"))
@@ -197,6 +212,21 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
   if (is_absent && daemon_.server.empty() && daemon_.when_absent)
     return daemon_.when_absent(name, path, error);
   return std::unexpected(error);
+}
+
+/// The commands trust the form of the API's documents, so they must get no other server's. fettled
+/// forbids caching. A proxy may hide that, but not how fettled refuses a path that it lacks.
+Result<io::HttpAnswer> Client::if_from_fettled(io::HttpAnswer answer) {
+  constexpr int kFirstError = 300;
+  if (daemon_.server.empty() || daemon_.may_be_foreign || answer.status >= kFirstError ||
+      answer.headers["cache-control"] == "no-store")
+    return answer;
+  daemon_.may_be_foreign = true;
+  const auto refusal = ask({.path = "/v1/no-such-path"}, kTimeout, nullptr);
+  daemon_.may_be_foreign = false;
+  if (refusal && error_of(*refusal).code != Code::Io) return answer;
+  return fail(Code::Invalid,
+              "--server " + daemon_.server + " is not Fettle's API, whose port is usually 7700");
 }
 
 Result<ordered_json> Client::get(const std::string& path) {

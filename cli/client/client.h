@@ -29,6 +29,7 @@ struct Daemon {
   std::function<Result<io::HttpAnswer>(const std::string& socket, const std::string& target,
                                        const Error& error)>
       when_absent{};
+  bool may_be_foreign = false;  // `server` need not be fettled, so only the status is of use
 };
 
 inline constexpr const char* kNoAccessToSystem =
@@ -65,6 +66,7 @@ class Client {
  private:
   Result<io::HttpAnswer> ask(io::HttpRequest request, core::Duration timeout,
                              std::function<void(std::string_view)> on_body);
+  Result<io::HttpAnswer> if_from_fettled(io::HttpAnswer answer);
   Result<io::HttpConnection::Target> target();
   Status read_token();
   Status choose_tls(const std::string& host);
@@ -72,6 +74,9 @@ class Client {
   Daemon daemon_;
   io::Loop loop_;
 };
+
+/// Any bytes. A discarded value: they are no JSON, or are nested too deeply.
+ordered_json parse_response(std::string_view body);
 
 /// A key or a lease's name as a part of a URL's path; its slashes stand as they are.
 std::string key_part(std::string_view key);

@@ -237,7 +237,7 @@ int events(const Common& common, const EventOptions& options) {
   Client client(common);
   const auto print = [&](const std::string& data) {
     if (common.format == Format::Table) {
-      const ordered_json event = ordered_json::parse(data, nullptr, false);
+      const ordered_json event = parse_response(data);
       if (event.is_object()) print_event(event);
     } else {
       print_item(common.format, data);

@@ -46,7 +46,10 @@ ordered_json send_through(Client& client, const std::string& url, const ordered_
   const std::size_t name = url[host] == '[' ? url.find(']', host) : host;  // IPv6 has colons too
   const bool has_port = url.find(':', name) < path;
   const bool secure = url.starts_with("https://");
-  Daemon at{.server = url.substr(0, path) + (has_port ? "" : secure ? ":443" : ":80")};
+  Daemon at{.server = url.substr(0, path) + (has_port ? ""
+                                             : secure ? ":443"
+                                                      : ":80"),
+            .may_be_foreign = true};
   if (secure) {
     const auto named = spec::read_address(at.server, spec::Scheme::Either);
     const auto tls = unverified_tls(named ? named->host : "");

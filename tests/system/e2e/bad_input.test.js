@@ -5,6 +5,7 @@
 const assert = require('node:assert');
 const { X509Certificate } = require('node:crypto');
 const fs = require('node:fs');
+const http = require('node:http');
 const path = require('node:path');
 const { test } = require('node:test');
 const { runToEnd } = require('../../support/js/processes.js');
@@ -97,6 +98,36 @@ test('UTF-16 files and other forms of flags give what the plain forms give', { t
     assert.match(await said('kv', 'lock', 'a', '--ttl', '1m30', '--', 'true'), /^exit 2\n[^]*not a valid duration/);
   }),
 );
+
+test('no response of another server crashes a command', { timeout: 120000 }, async () => {
+  const deep = `${'['.repeat(30000)}${']'.repeat(30000)}`;
+  const bodies = [
+    '{"error":{"code":404,"message":"File Not Found","type":"not_found_error"}}',
+    '{"error":{"code":null,"message":["a"]}}',
+    '{"error":"no","data":[7,{"id":7,"status":{"args":7},"root":[]}],"role":7,"services":7}',
+    `{"error":{"message":${deep},"a":1,"b":2},"c":3}`,
+    '[1e999]',
+    'null',
+    Buffer.from('{"error":{"message":"\xff"}}', 'latin1'),
+  ];
+  let reply;
+  const server = http.createServer((_, response) => response.writeHead(reply.status).end(reply.body));
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const node = `127.0.0.1:${server.address().port}`;
+  const endOf = (...words) => runToEnd(FETTLE, words).then(() => 'exit 0\n', (error) => error.message);
+  try {
+    for (reply of bodies.flatMap((body) => [200, 404].map((status) => ({ status, body })))) {
+      const what = `${reply.status} ${String(reply.body).slice(0, 60)}`;
+      for (const command of ['status', 'doctor', 'events']) {
+        const said = await endOf('--server', `http://${node}`, command);
+        assert.match(said, reply.status === 200 ? /exit 2\n.*is not Fettle's API/ : /exit 1\n/, what);
+      }
+      assert.match(await endOf('setup', '--dry-run', '--node', node), /exit [0-4]\n/, what);
+    }
+  } finally {
+    server.close();
+  }
+});
 
 test('a member file beside the spec is judged as one', { timeout: 30000 }, () =>
   Scene.play(async (scene) => {
