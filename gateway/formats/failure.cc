@@ -15,13 +15,14 @@ struct EngineWords {
   std::string_view words;
   Failure mean;
 };
+constexpr std::string_view kEngineCoreDied = "EngineCore encountered an issue";
 constexpr std::array kEngineWords{
     // Ollama. A runner that "has terminated" could not load its model, which is no death.
     EngineWords{"model runner has unexpectedly stopped", Failure::Died},
     EngineWords{"an error was encountered while running the model", Failure::Died},
     EngineWords{"server busy", Failure::Full},
     // vLLM
-    EngineWords{"EngineCore encountered an issue", Failure::Died},
+    EngineWords{kEngineCoreDied, Failure::Died},
     // TGI
     EngineWords{"overloaded", Failure::Full},
 };
@@ -70,6 +71,8 @@ Failure failure_of(int status, std::string_view error) {
       by_status == Failure::None && failure_by_status(code_in_error(error)) == Failure::Full;
   return is_full ? Failure::Full : Failure::Server;
 }
+
+bool precedes_exit(std::string_view error) { return error.contains(kEngineCoreDied); }
 
 std::string message_of_error(std::string_view error) {
   constexpr std::size_t kMessageBytesMax = 200;

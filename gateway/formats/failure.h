@@ -19,6 +19,9 @@ enum class Failure : std::uint8_t {
 /// has not come yet, or there is none. The cost is linear.
 Failure failure_of(int status, std::string_view error = {});
 
+/// Of a Failure::Died: it was no runner, so the server fails every request until it exits.
+bool precedes_exit(std::string_view error);
+
 /// The message in such a body or event, printable and of at most 200 bytes.
 std::string message_of_error(std::string_view error);
 

@@ -73,8 +73,9 @@ class Attempt final : public ServerEvents {
   std::shared_ptr<const Fault> fault;  // of its server, if that counts against the request
   /// It replaces an attempt that began then on a reused connection, which the server may have got.
   std::optional<Time> replaces_since;
-  std::optional<Duration> earlier_lead;  // as Blame::lead() was at its start
+  std::optional<Duration> earlier_lead;  // as Blame::first_lead() was at its start
   std::string body_hash;                 // with that, if its request has had no token
+  bool was_one_of_several = false;       // its request, at an earlier fault (replay.h)
 
   ResponseHead response;           // status 0: none yet
   std::optional<Framing> framing;  // of a response that is a stream of events

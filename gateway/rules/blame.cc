@@ -31,9 +31,12 @@ bool Blame::is_banned() const {
   return is_fatal() && !stream_.has_tokens() && std::ranges::count(faults_, clues_.shared) == 0;
 }
 
+std::optional<Duration> Blame::first_lead() const {
+  return deaths_in(faults_) == 0 ? std::nullopt : std::optional(clues_.lead);
+}
+
 std::optional<Duration> Blame::lead() const {
-  if (service_.pool.servers.size() != 1 || deaths_in(faults_) == 0) return std::nullopt;
-  return clues_.lead;
+  return service_.pool.servers.size() == 1 ? first_lead() : std::nullopt;
 }
 
 bool Blame::must_run_alone() const {

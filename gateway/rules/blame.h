@@ -17,8 +17,11 @@ class Blame {
   [[nodiscard]] bool is_fatal() const;
   /// Nor do its repeats.
   [[nodiscard]] bool is_banned() const;
-  /// At a death of the service's only node (replay.h). Nothing: it ran at none.
+  /// At its first death (replay.h). Nothing: it ran at none.
+  [[nodiscard]] std::optional<Duration> first_lead() const;
+  /// The same, if the service has only one node.
   [[nodiscard]] std::optional<Duration> lead() const;
+  [[nodiscard]] bool was_one_of_several() const { return clues_.shared != nullptr; }
   /// It repeats one of several requests that may have caused a second crash, and none is banned
   /// yet.
   [[nodiscard]] bool must_run_alone() const;

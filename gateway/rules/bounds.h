@@ -78,6 +78,8 @@ inline constexpr core::Duration kPausedAtMost = std::chrono::seconds(20);
 inline constexpr std::uint32_t kYieldsMax = 2;
 inline constexpr std::uint32_t kDeathsMax = 2;
 inline constexpr core::Duration kErrorHeldFor = std::chrono::seconds(2);
+/// A web server whose engine has died may pass its checks for so long.
+inline constexpr core::Duration kExitsWithin = std::chrono::seconds(10);
 /// At a stalled server, a request gets a second attempt after this silence.
 inline constexpr core::Duration kSilentFor = std::chrono::milliseconds(500);
 /// A request that arrived so near the time when a web server stopped may be the cause. It gets no

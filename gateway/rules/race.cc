@@ -153,7 +153,8 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
   attempt.needs_preparing = request_.facts.needs_preparing;
   attempt.is_opaque = request_.route.is_own_api ||
                       (attempt.config->transparent && request_.route.is == Route::Is::Closed);
-  attempt.earlier_lead = blame.lead();
+  attempt.earlier_lead = blame.first_lead();
+  attempt.was_one_of_several = blame.was_one_of_several();
   attempt.body_hash = blame.body_hash();
   attempt.continues = rest.has_value();
   attempt.request_bytes = rest ? rest->size() : origin.bytes;

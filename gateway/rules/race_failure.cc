@@ -59,7 +59,8 @@ void Race::give_up(Attempt& attempt, Cause cause) {
   // fettled weighs nonsense like an error, so it counts only if it recurs there and not at the
   // peers.
   if (cause == Cause::Nonsense) attempt.close(AttemptEnd::Cut);
-  if (cause == Cause::Death) blame.count(attempt, server->died_in_attempt());
+  if (cause == Cause::Death)
+    blame.count(attempt, server->died_in_attempt(precedes_exit(attempt.held)));
   if (cause == Cause::Broken) blame.count(attempt, server->fault());
   if (cause == Cause::Shortage) starts_after_ = service_.outside().now() + kTick;
   if (cause == Cause::Unfit) stream_.rule_out_rest();

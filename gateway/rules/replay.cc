@@ -12,13 +12,26 @@ Duration tolerance_of(Duration lead) {
 
 enum class Evidence : std::uint8_t { CameLater, HadTokens, HadNoToken, SameLead };
 
+bool has_same_lead(const Attempt& attempt, const Fault& fault) {
+  const Duration earlier = attempt.earlier_lead.value();
+  return std::chrono::abs(fault.onset - attempt.began - earlier) <= tolerance_of(earlier);
+}
+
 Evidence evidence_against(const Attempt& attempt, const Fault& fault) {
   if (attempt.began > fault.found) return Evidence::CameLater;
   if (attempt.has_moved()) return Evidence::HadTokens;
-  const Duration earlier = attempt.earlier_lead.value();
-  const bool is_same =
-      std::chrono::abs(fault.onset - attempt.began - earlier) <= tolerance_of(earlier);
-  return is_same ? Evidence::SameLead : Evidence::HadNoToken;
+  return has_same_lead(attempt, fault) ? Evidence::SameLead : Evidence::HadNoToken;
+}
+
+/// `likeliest` may have had tokens too, unseen, and its lead speaks no more against it than that of
+/// one of `streams`, which had tokens. A repeat gets this benefit only once.
+bool may_be_beside_fatal_stream(const Attempt& likeliest,
+                                const std::vector<const Attempt*>& streams, const Fault& fault) {
+  if (likeliest.has_events || likeliest.was_one_of_several) return false;
+  return std::ranges::any_of(streams, [&](const Attempt* stream) {
+    return stream != &likeliest &&
+           (has_same_lead(*stream, fault) || !has_same_lead(likeliest, fault));
+  });
 }
 
 }  // namespace
@@ -58,20 +71,22 @@ bool Replay::has_judged(const Attempt& attempt, const Fault& fault) const {
 }
 
 void Replay::judge(const std::vector<const Attempt*>& replays,
-                   const std::shared_ptr<const Fault>& fault) {
+                   const std::shared_ptr<const Fault>& fault, bool has_peers) {
   std::map<Evidence, std::vector<const Attempt*>> ranked;
-  judged_ = fault;
-  parts_.clear();
-  for (const Attempt* one : replays) {
-    ranked[evidence_against(*one, *fault)].push_back(one);
-    parts_[one->id] = Part::Bystander;
-  }
-  const std::vector<const Attempt*>& likeliest = ranked.rbegin()->second;
+  for (const Attempt* one : replays) ranked[evidence_against(*one, *fault)].push_back(one);
+  const auto& [evidence, likeliest] = *ranked.rbegin();
   const bool are_equal = std::ranges::all_of(likeliest, [&](const Attempt* one) {
     return one->body_hash == likeliest.front()->body_hash;
   });
+  const bool is_certain =
+      has_peers || (are_equal && !may_be_beside_fatal_stream(*likeliest.front(),
+                                                             ranked[Evidence::HadTokens], *fault));
+  const Part among_peers = evidence == Evidence::SameLead ? Part::OneOfSeveral : Part::Alone;
+  judged_ = fault;
+  parts_.clear();
+  for (const Attempt* one : replays) parts_[one->id] = has_peers ? among_peers : Part::Bystander;
   for (const Attempt* one : likeliest)
-    parts_[one->id] = are_equal ? Part::Alone : Part::OneOfSeveral;
+    parts_[one->id] = is_certain ? Part::Alone : Part::OneOfSeveral;
 }
 
 }  // namespace fettle::gateway

@@ -5,6 +5,10 @@
 // without a token and with the shortest leads form a line. They go after all others, one at a time.
 // A second crash then counts only against those that have about the same lead again. If those are
 // several, they fail, and their clients' repeats run one at a time until one of them is banned.
+// A response that is not streamed shows no token, so that alone gets no request banned.
+//
+// With several nodes there is no line, and no request reaches a third node. The leads only spare
+// requests the ban, if another one has the same lead again.
 #pragma once
 
 #include <map>
@@ -40,8 +44,9 @@ class Replay {
 
   /// The attempts of one fault leave one by one, so all are judged when the first one asks.
   [[nodiscard]] bool has_judged(const Attempt& attempt, const Fault& fault) const;
-  /// `replays`: all attempts that have an `earlier_lead`.
-  void judge(const std::vector<const Attempt*>& replays, const std::shared_ptr<const Fault>& fault);
+  /// `replays`: all attempts at the fault's server that have an `earlier_lead`.
+  void judge(const std::vector<const Attempt*>& replays, const std::shared_ptr<const Fault>& fault,
+             bool has_peers);
   [[nodiscard]] Part part_of(const Attempt& attempt) const { return parts_.at(attempt.id); }
 
   Time banned_at;  // of the newest ban

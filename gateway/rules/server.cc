@@ -84,7 +84,9 @@ void Server::judge(const Judged& judged) {
   review(outside_.now());
 }
 
-std::shared_ptr<const Fault> Server::died_in_attempt() {
+std::shared_ptr<const Fault> Server::died_in_attempt(bool will_exit) {
+  if (exits_by_ && fault_) return fault_;
+  if (will_exit && is_reachable()) exits_by_ = outside_.now() + kExitsWithin;
   check_after_death_ = want_check();
   hung_at_.reset();
   return died();
@@ -134,7 +136,9 @@ void Server::review(Time now) {
   const bool begins = stalled && !is_stalled_;
   if (hung_at_ && (health_ == Health::Ended || now - *hung_at_ > kHungKilledWithin))
     hung_at_.reset();
-  if (fault_ && fault_->is == Fault::Is::Death && !is_dead && !hung_at_) fault_.reset();
+  if (exits_by_ && (!is_reachable() || now >= *exits_by_)) exits_by_.reset();
+  const bool is_ending = hung_at_ || exits_by_;
+  if (fault_ && fault_->is == Fault::Is::Death && !is_dead && !is_ending) fault_.reset();
   if (stalled && !fault_) begin_stall(now);
   if (begins && fault_->is == Fault::Is::Stall) fault_->found = now;
   if (begins) find_blocker();
@@ -144,7 +148,7 @@ void Server::review(Time now) {
     hung();
   } else if (is_dead) {
     died();
-  } else if (!stalled && !hung_at_ && worked_at_ > fault_->found) {
+  } else if (!stalled && !is_ending && worked_at_ > fault_->found) {
     std::exchange(fault_, nullptr)->is = Fault::Is::Refuted;
   }
 }
@@ -194,7 +198,8 @@ void Server::cannot_connect(const Break& why) {
 bool Server::needs_check(Time now) const {
   if (check_ || config.host.empty()) return false;
   const Duration ago = checks_begun_ == 0 ? Duration::max() : now - check_began_;
-  if (check_wanted_ > checks_ended_ || health_ != Health::Responds) return ago >= kCheckGap;
+  if (check_wanted_ > checks_ended_ || health_ != Health::Responds || exits_by_)
+    return ago >= kCheckGap;
   const bool is_quiet = !running.empty() && now - quiet_since_ >= kCheckedAfter;
   // A request remembers the stall, and a restart would decide it.
   const bool is_awaited = fault_.use_count() > 1;

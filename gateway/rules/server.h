@@ -110,11 +110,13 @@ class Server final : public ServerEvents {
   /// fettled has proven a hang. The process may take requests again until it is killed, and that
   /// kill is the same death.
   std::shared_ptr<const Fault> hung();
-  /// For a death that an attempt has shown, and no check may show.
-  std::shared_ptr<const Fault> died_in_attempt();
-  /// No check has ended since that. Ollama starts a new runner, but vLLM fails every request until
-  /// it exits, which would count as a second death.
-  [[nodiscard]] bool may_be_exiting() const { return !has_checked(check_after_death_); }
+  /// For a death that an attempt has shown, and no check may show. `will_exit`: by its error.
+  std::shared_ptr<const Fault> died_in_attempt(bool will_exit);
+  /// No check has ended since that, or none has shown the exit. Ollama starts a new runner, but
+  /// vLLM fails every request until it exits, which would count as a second death.
+  [[nodiscard]] bool may_be_exiting() const {
+    return exits_by_.has_value() || !has_checked(check_after_death_);
+  }
   /// An attempt is closed without a token. Work of this process from `shows_by` on refutes that.
   std::shared_ptr<const Fault> left_in_silence(Time shows_by);
   /// Begins a check that is due, and ends one that takes too long.
@@ -187,7 +189,8 @@ class Server final : public ServerEvents {
 
   Time quiet_since_;  // its newest work, or when it stopped being idle
   Time worked_at_;
-  bool has_served_ = false;  // a user, since its last death
+  std::optional<Time> exits_by_;  // while its exit is awaited
+  bool has_served_ = false;       // a user, since its last death
   bool is_stalled_ = false;
   std::shared_ptr<Fault> fault_;  // a stall stays here until it is decided
   std::optional<Time> hung_at_;   // the newest hung(), until the process works or ends

@@ -248,10 +248,12 @@ Replay::Part Service::part_in(const std::shared_ptr<const Fault>& fault, const A
     std::vector<const Attempt*> replays{&attempt};
     for (const auto& [number, exchange] : exchanges_) {
       for (const auto& one : exchange->attempts()) {
-        if (one->earlier_lead && one->sent && one.get() != &attempt) replays.push_back(one.get());
+        if (one->earlier_lead && one->sent && one->server == attempt.server &&
+            one.get() != &attempt)
+          replays.push_back(one.get());
       }
     }
-    replay.judge(replays, fault);
+    replay.judge(replays, fault, pool.servers.size() > 1);
   }
   return replay.part_of(attempt);
 }

@@ -19,7 +19,7 @@ class Suspects {
   /// The length of a request's body, and its hash.
   using Key = std::pair<std::uint64_t, std::string>;
 
-  /// At an only node; see replay.h.
+  /// See replay.h.
   struct Clues {
     Duration lead{0};                     // at its first death
     std::shared_ptr<const Fault> shared;  // a later one, for which others are as likely to blame

@@ -438,6 +438,8 @@ TEST(GatewayFailure, TheOnlyServerGetsARescueOnlyOnceACheckHasPassedAfterItsDeat
     const Client& client = begun(gateway);
     gateway.health["a"] = exits ? Rig::Health::Failing : Rig::Health::Good;
     gateway.calls.back().write("data: {\"error\":\"EngineCore encountered an issue\"}\n\n");
+    gateway.pass(kExitsWithin - kTick);
+    ASSERT_EQ(gateway.calls.size(), 1U);
     gateway.pass(kCheckGap + kTick);
     ASSERT_EQ(gateway.calls.size(), exits ? 1U : 2U);
     gateway.health["a"] = Rig::Health::Good;

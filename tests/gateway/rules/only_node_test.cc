@@ -109,6 +109,44 @@ TEST(OnlyNode, ABystanderStaysOneIfItsErrorComesAMomentLater) {
   EXPECT_FALSE(other.ended);
 }
 
+TEST(OnlyNode, OneCrashCountsOnceAlthoughTheDyingEnginePassesItsChecks) {
+  Rig gateway({"a"});
+  const Client& client = gateway.ask(chat("harmless", false));
+  for (int tries = 0; tries < 20; ++tries) {
+    for (Call* call : gateway.open_at("a"))
+      call->respond(500, R"({"error":"EngineCore encountered an issue"})");
+    gateway.pass(kCheckGap);
+  }
+  gateway.kill("a");
+  come_back(gateway);
+  until_sent(gateway, "harmless");
+  ASSERT_EQ(gateway.calls.size(), 2U);
+  gateway.calls.back().respond(200, "{}");
+  EXPECT_EQ(client.status, 200);
+}
+
+TEST(OnlyNode, AnUnstreamedRequestIsNotBannedForAStreamThatCrashesItAfterSomeTokens) {
+  for (const int second_lead : {20, 2}) {
+    Rig gateway({"a"});
+    begun(gateway);
+    const Client& harmless = gateway.ask(chat("harmless", false));
+    gateway.pass(seconds(20));
+    gateway.kill("a");
+    come_back(gateway);
+    until_sent(gateway, "harmless");
+    for (Call* call : gateway.open_at("a")) {
+      if (call->body.contains("harmless")) continue;
+      kChatWire.begin(*call);
+      kChatWire.write(*call, spans::filled(kChatWire.token, " more"));
+    }
+    gateway.pass(seconds(second_lead));
+    gateway.kill("a");
+    come_back(gateway);
+    EXPECT_EQ(harmless.status, 502);
+    EXPECT_EQ(gateway.ask(chat("harmless", false)).status, 0);
+  }
+}
+
 TEST(OnlyNode, TheRequestAtTheOnsetOfAHangGoesLast) {
   Rig gateway({"a"});
   const Client& fatal = gateway.ask(chat("fatal"));

@@ -189,6 +189,21 @@ TEST(GatewayRescue, AFatalRequestEndsTwoServersAndIsThenRefusedForAWhile) {
   EXPECT_EQ(gateway.ask(chat("fatal", false)).status, 0);
 }
 
+TEST(GatewayRescue, ARequestThatMovedBesideAFatalOneIsNotRefusedAfterwards) {
+  Rig gateway;
+  const Client& harmless = gateway.ask_at("a", chat("harmless", false));
+  gateway.pass(std::chrono::seconds(4));
+  const Client& fatal = gateway.ask_at("a", chat("fatal", false));
+  gateway.kill("a");
+  gateway.pass(kCheckGap);
+  gateway.kill(gateway.calls.back().server);
+  gateway.pass(kCheckGap);
+  EXPECT_EQ(fatal.status, 422);
+  EXPECT_EQ(harmless.status, 502);
+  EXPECT_EQ(gateway.calls.size(), 4U);
+  EXPECT_EQ(gateway.ask(chat("harmless", false)).status, 0);
+}
+
 TEST(GatewayRescue, ASuspectThatQueuesAtASlowServerGetsNoCopyAtAThird) {
   Rig gateway;
   gateway.ask_at("a", chat("fatal"));

@@ -132,7 +132,7 @@ TEST(GatewayRouting, TheTableOfConversationsForgetsTheOldestAndWhatADeathHasTake
   EXPECT_EQ(table.recognise(prompt(0), {}).at(server), 120U);
   EXPECT_EQ(table.recognise(prompt(1), {}).at(server), 20U);
   EXPECT_EQ(table.recognise(prompt(1), Time() + kPrefixKeptFor).at(server), 120U);
-  server.died_in_attempt();
+  server.died_in_attempt(false);
   EXPECT_EQ(table.recognise(prompt(1), {}).at(server), 120U);
 }
 
