@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "core/model/activity.h"
 #include "core/model/expression.h"
 #include "core/model/host_report.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/spec_keys.h"
+#include "spec/satisfiable.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -16,10 +18,27 @@ namespace {
 using core::Expression;
 using Words = std::vector<std::string>;
 
+/// Of a probe's reading in `when`; none: any text.
+Words values_of_reading(const core::Spec& spec, const std::string& name) {
+  const std::string probe = name.substr(0, name.find('.'));
+  if (name == probe + ".result") return core::words_of<core::Outcome>();
+  for (const core::ServiceSpec& service : spec.services) {
+    for (const core::ProbeSpec& one : service.probes) {
+      if (core::as_identifier(one.name) == probe && one.kind != "process") return {};
+    }
+  }
+  if (name == "process.gpu") return {"busy", "idle", "none", "unknown"};
+  if (name == "process.activity") return core::words_of<core::Activity>();
+  return {};
+}
+
 /// All values that a variable can have; none: they are not known.
 Words values_of(const core::Spec& spec, const core::PlaybookSpec& playbook,
                 const std::string& name) {
-  if (name.ends_with(".verdict")) return core::words_of<core::Verdict>();
+  if (Words words = values_of_reading(spec, name); !words.empty()) return words;
+  if (name == "node.verdict" || name == "service.verdict" || name == "standby.verdict" ||
+      name == "incident.verdict")
+    return core::words_of<core::Verdict>();
   if (name == "node.admin") return core::words_of<core::Admin>();
   if (name == "node.role") return {"active", "standby"};
   if (name == "incident.class") return core::words_of<core::FaultClass>();
@@ -38,10 +57,12 @@ Words values_of(const core::Spec& spec, const core::PlaybookSpec& playbook,
 std::string doubt_of(const core::Spec& spec, const core::PlaybookSpec& playbook,
                      const std::string& name, const std::string& text) {
   const std::string never = "`" + name + "` is never '" + shown(text) + "'";
-  if (name.ends_with(".reason") && !text.empty() && !text.contains(' '))
+  if ((name == "node.reason" || name == "incident.reason") && !text.empty() && !text.contains(' '))
     return never + ", for it is a sentence: use contains(), or `reason` at the trigger";
   const Words words = values_of(spec, playbook, name);
-  return words.empty() || std::ranges::count(words, text) > 0 ? "" : never + ", only " + few(words);
+  if (words.empty() || std::ranges::count(words, text) > 0) return "";
+  return never + ", only " + few(words) +
+         (name.ends_with(".result") ? ". For any failure, write `!= 'pass'`" : "");
 }
 
 /// Empty: each text that the condition compares with can occur.
@@ -71,6 +92,31 @@ bool contradicts_trigger(const core::PlaybookSpec& playbook, const std::string& 
          read->value(core::lookup_in(known)) == core::Value(false);
 }
 
+Domain domain_in(const core::Spec& spec, const core::PlaybookSpec& playbook,
+                 const std::string& name) {
+  const bool counts_nodes =
+      name == "service.healthy" || name == "service.down" || name == "service.total";
+  Domain domain = domain_of(counts_nodes || name == "incident.restarts" ? core::Measure::Count
+                                                                        : core::Measure::Unknown);
+  domain.words = values_of(spec, playbook, name);
+  return domain;
+}
+
+/// Empty: the conditions can hold at once, or slips_in_units() has warned of one of them.
+std::string doubt_of_all(const core::Spec& spec, const core::PlaybookSpec& playbook,
+                         const Words& conditions) {
+  std::vector<Expression> all;
+  for (const std::string& condition : conditions) {
+    if (std::string doubt = doubt_of(spec, playbook, condition); !doubt.empty()) return doubt;
+    const auto read = Expression::read(condition);
+    if (!read || !can_hold({*read}, [](const std::string& /*name*/) { return Domain{}; }))
+      return "";
+    all.push_back(*read);
+  }
+  if (can_hold(all, std::bind_front(domain_in, std::cref(spec), std::cref(playbook)))) return "";
+  return "`" + shown(joined(conditions, " && ")) + "` can never hold";
+}
+
 std::string trap_of(const core::PlaybookSpec& playbook, const core::ServiceSpec& service) {
   using enum core::Trigger;
   const core::Trigger trigger = playbook.trigger.verdict;
@@ -91,14 +137,22 @@ std::string trap_of(const core::PlaybookSpec& playbook, const core::ServiceSpec&
 void warn_of(const core::Spec& spec, const core::PlaybookSpec& playbook,
              const PlacedPlaybook& placed, Report& report) {
   for (const std::string& condition : playbook.conditions) {
-    std::string doubt = doubt_of(spec, playbook, condition);
+    std::string doubt = doubt_of_all(spec, playbook, {condition});
     if (doubt.empty() && contradicts_trigger(playbook, condition))
       doubt = "`" + condition + "` cannot hold with this trigger";
     report.warn(placed.place, placed.path + ".conditions", doubt);
   }
+  const auto is_sound = [&](const std::string& one) {
+    return doubt_of_all(spec, playbook, {one}).empty();
+  };
+  if (std::ranges::all_of(playbook.conditions, is_sound))
+    report.warn(placed.place, placed.path + ".conditions",
+                doubt_of_all(spec, playbook, playbook.conditions));
+  report.warn(placed.when.place, placed.path + ".trigger.when",
+              doubt_of_all(spec, playbook, {playbook.trigger.when}));
   for (std::size_t i = 0; i < playbook.steps.size(); ++i) {
     const auto& [place, path] = placed.steps[i];
-    report.warn(place, path + ".if", doubt_of(spec, playbook, playbook.steps[i].when));
+    report.warn(place, path + ".if", doubt_of_all(spec, playbook, {playbook.steps[i].when}));
   }
   for (const core::ServiceSpec& service : spec.services) {
     const std::string trap = placed.chose_cooperation || !is_for_service(playbook, service.name)

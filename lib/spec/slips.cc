@@ -4,6 +4,7 @@
 #include <cmath>
 #include <regex>
 
+#include "spec/satisfiable.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -53,6 +54,12 @@ std::vector<core::Misread> slips_in_units(const core::Expression& condition,
       if (!slip.empty()) slips.push_back({.at = other.at, .what = "`" + named->name + "` " + slip});
     }
   });
+  const auto domain = [&](const std::string& name) {
+    const auto reading = std::ranges::find(known, name, &core::ValueSpec::name);
+    return reading == known.end() ? Domain{} : domain_of(reading->measure);
+  };
+  if (slips.empty() && !can_hold({condition}, domain))
+    slips.push_back({.what = "this condition can never hold: check its limits, and `&&` for `||`"});
   return slips;
 }
 

@@ -11,6 +11,7 @@
 namespace fettle::spec {
 
 /// The numbers that do not fit the unit or the range of the reading with which they are compared.
+/// Or else the whole condition, if no values in those ranges make it true.
 std::vector<core::Misread> slips_in_units(const core::Expression& condition,
                                           const std::vector<core::ValueSpec>& known);
 /// Of a valid line pattern. Empty: none.

@@ -166,6 +166,33 @@ TEST_F(Cooperation, AConditionThatCannotHoldIsOnlyAWarning) {
   EXPECT_PRED2(has, acts("{when: process.memroy > 1}", kTell), "process.memory");
 }
 
+TEST_F(Cooperation, AnyConditionThatNoValuesMakeTrueIsAWarning) {
+  const auto warnings = [&](const std::string& trigger) {
+    const Parsed file = parsed(trigger, kTell);
+    EXPECT_TRUE(file.spec) << told(file.diagnostics);
+    return told(file.warnings);
+  };
+  for (const std::string when :
+       {"process.result == 'failed'", "process.result in ['pass', 'error']",
+        "process.result.contains('fail')", "process.gpu == 'Busy'", "process.activity == 'hung'",
+        "gpu.busy_percent > 100", "system.free_share > 1", "process.memory < 0",
+        "gpu.temperature > 90 && gpu.temperature < 80", "requests.running == 0.5",
+        "process.age > 2h && process.age < 1h", "process.gpu_hot && !process.gpu_hot",
+        "!has(gpu.memory) && gpu.memory > 1GiB", "process.gpu == 'busy' && process.gpu == 'idle'"})
+    EXPECT_PRED2(has, warnings("{when: \"" + when + "\"}"), "never") << when;
+  for (const std::string all : {"node.role == 'active', node.role == 'standby'", "service.down < 0",
+                                "service.down > 0, service.down < 1"})
+    EXPECT_PRED2(has, warnings("down, conditions: [" + all + "]"), "never") << all;
+  for (const std::string when :
+       {"process.result != 'pass'", "process.result == 'exited'", "process.activity == 'spinning'",
+        "gpu.busy_percent >= 100", "gpu.temperature > 90 || gpu.temperature < 10",
+        "process.cpu > 1 && process.cpu < 2", "process.age > 1h && process.age < 2h",
+        "process.gpu_hot && !process.gpu_shared", "!has(gpu.memory)", "process.memory > gpu.memory",
+        "process.idle_unknown.contains('a') && process.idle_unknown.contains('b')",
+        "process.idle_unknown != 'a' && process.idle_unknown != ''"})
+    EXPECT_EQ(warnings("{when: \"" + when + "\"}"), "") << when;
+}
+
 TEST_F(Cooperation, ALikelySlipIsAWarning) {
   for (const auto& [trigger, warning] :
        core::Texts{{"when: process.memory > 8000", "such as 8000MiB"},
