@@ -268,6 +268,11 @@ Status check_own_spec(const Settings& settings) {
   return fail(Code::Invalid, joined(lines, "\n"));
 }
 
+std::vector<std::string> followed_logs(const Settings& settings) {
+  if (!settings.file) return {};
+  return core::allow_list_for(parse_expected(settings).spec.value_or(core::Spec{}))["logs"];
+}
+
 std::string member_text(const Settings& settings, const core::Spec& spec) {
   const Paths& paths = settings.paths;
   ordered_json document(

@@ -78,6 +78,8 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers);
 
 /// Checks `file` before any server is known.
 Status check_own_spec(const Settings& settings);
+/// The files that the playbooks of `file` follow.
+std::vector<std::string> followed_logs(const Settings& settings);
 
 /// Those that get alerts, in the order in which they are tried. It works before a server is known,
 /// and with a wrong `file`.

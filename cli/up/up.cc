@@ -18,6 +18,7 @@
 #include "cli/up/supervisor.h"
 #include "cli/up/trial.h"
 #include "io/host/engine_link.h"
+#include "io/host/followed_file.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -34,6 +35,13 @@ std::vector<std::string> environment_for_children() {
     if (!setup::has(withheld, text.substr(0, text.find('=')))) all.emplace_back(text);
   }
   return all;
+}
+
+std::string log_ends_variable(const Settings& settings) {
+  std::string variable = std::string(io::kLogEndsVariable) + "=";
+  for (const std::string& path : followed_logs(settings))
+    variable += path + "\t" + io::FollowedFile::end_of(path) + "\n";
+  return variable;
 }
 
 Status check_engine_port(const Settings& settings) {
@@ -112,7 +120,8 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   }
   programs.environment.insert(
       programs.environment.begin(),
-      io::EngineLink::kSocketVariable + ("=" + settings.paths.engine_socket()));
+      {io::EngineLink::kSocketVariable + ("=" + settings.paths.engine_socket()),
+       log_ends_variable(settings)});
   FETTLE_CHECK(SharedState::get().trial.set_first(first_launch(settings)));
   return supervise(settings, folder, [&](pid_t guard) {
     const Status ran = run_session(

@@ -7,12 +7,23 @@
 #include "core/model/unit_name.h"
 #include "core/repair/at_hand.h"
 #include "io/host/engine_link.h"
+#include "io/host/proc_files.h"
 
 namespace fettle::daemon {
 namespace {
 
 std::string logging_unit(const core::Watch& watch) {
   return watch.parts.empty() ? "" : watch.parts.front().unit;
+}
+
+/// Empty: `fettle up` has not passed that on.
+std::string end_before_up(const std::string& file) {
+  const char* ends =
+      std::getenv(io::kLogEndsVariable);  // NOLINT(concurrency-mt-unsafe): none is set
+  for (const std::string_view line : io::split_at(ends == nullptr ? "" : ends, '\n')) {
+    if (line.starts_with(file + "\t")) return std::string(line.substr(file.size() + 1));
+  }
+  return "";
 }
 
 std::string missing_readings_text(const std::string& node, const std::string& playbook,
@@ -55,7 +66,7 @@ void TriggerWatcher::watch(const std::vector<core::Watch>& watches) {
       if (!log) {
         log = std::make_shared<Log>();
         log->name = watch.node + " " + (file.empty() ? logging_unit(watch) : file);
-        log->position = positions_.of(log->name);
+        log->position = io::FollowedFile::later_of(positions_.of(log->name), end_before_up(file));
       }
       log->patterns[playbook] = lower_case(one.trigger.log);
     }

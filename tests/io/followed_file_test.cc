@@ -68,6 +68,16 @@ TEST_F(Followed, ItsBeginningCountsOnlyIfItIsNoOlderThanTheProcess) {
   EXPECT_EQ(read({1}), Lines{});
 }
 
+TEST_F(Followed, AnEndThatWasNotedBeforeAStartGivesJustTheLinesOfThatStart) {
+  for (const std::string& log : {path, folder.file("new")}) {
+    const std::string end = FollowedFile::end_of(log);
+    append(log, "first\n");
+    file = FollowedFile(log, FollowedFile::later_of("", end));
+    EXPECT_EQ(read({Loop::wall_now().ms}), Lines{"first"});
+  }
+  EXPECT_EQ(FollowedFile::later_of("7 9 1 2000", "7 4 1 1000"), "7 9 1 2000");
+}
+
 TEST(Spool, GivesEachLineOfTheProcessOnceAndReportsWhatItLost) {
   LogSpool spool;
   LogRead last;

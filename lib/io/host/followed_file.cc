@@ -70,6 +70,16 @@ FollowedFile::FollowedFile(std::string path, const std::string& position) : path
   offset_ = std::max<off_t>(offset_, 0);
 }
 
+std::string FollowedFile::end_of(const std::string& path) {
+  const auto read =
+      FollowedFile(path).read([](core::WallTime /*at*/, const std::string& /*line*/) {});
+  return read ? read->position : "0 0 0 " + std::to_string(Loop::wall_now().ms);
+}
+
+std::string FollowedFile::later_of(const std::string& one, const std::string& other) {
+  return FollowedFile("", one).read_at_ < FollowedFile("", other).read_at_ ? other : one;
+}
+
 Result<LogRead> FollowedFile::read(const TakeLine& take, core::WallTime started) {
   const core::WallTime now = Loop::wall_now();
   auto named = open_without_links(path_);

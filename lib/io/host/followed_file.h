@@ -11,12 +11,21 @@
 
 namespace fettle::io {
 
+/// `fettle up` starts its engine before fettled. In this variable it passes on where the followed
+/// files ended before that, as lines of `PATH`, a tab and the position.
+inline constexpr const char* kLogEndsVariable = "FETTLE_LOG_ENDS";
+
 class FollowedFile {
  public:
   static constexpr off_t kBehindBytesMax = off_t{64} << 20U;  // older unread bytes are skipped
 
   /// `position`: of an earlier object's last read. Without one, it begins at the file's end.
   explicit FollowedFile(std::string path, const std::string& position = "");
+
+  /// The position from which all that is written from now on is read, also into a new file.
+  static std::string end_of(const std::string& path);
+  /// Of two positions, the one that was taken later. An empty one is the earliest.
+  static std::string later_of(const std::string& one, const std::string& other);
 
   /// Fails unless the path leads to a regular file without a symbolic link. `started`: when the
   /// writer's process began, or zero. Lines have no time, so what the file held at first is read
