@@ -1,6 +1,7 @@
 #include "cli/up/engine_follower.h"
 
 #include "cli/up/engine_command.h"
+#include "cli/up/first_start_changes.h"
 #include "cli/up/shared_state.h"
 
 namespace fettle::cli::up {
@@ -128,8 +129,8 @@ void EngineFollower::watch_first_start(const Findings& findings) {
   events_.on_alert({OwnAlert::About::Outage, "waits",
                     "The engine does not serve " + in_seconds(now - start_.began) +
                         " after its first start: " + awaited + ". Its processes " +
-                        (is_idle ? "are idle" : "still work") +
-                        ". Fettle waits, and does not restart a command that it has not seen "
+                        (is_idle ? "are idle" : "still work") + "." + about_first_start_changes() +
+                        " Fettle waits, and does not restart a command that it has not seen "
                         "serve. To do: read the engine's output."});
 }
 

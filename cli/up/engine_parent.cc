@@ -20,6 +20,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cli/up/engine_output.h"
+#include "cli/up/first_start_changes.h"
 #include "cli/up/folder.h"
 #include "cli/up/leftovers.h"
 #include "cli/up/shared_state.h"
@@ -29,6 +30,7 @@
 #include "io/host/memory_counts.h"
 #include "io/host/proc_files.h"
 #include "io/host/process_stat.h"
+#include "io/loop/blocking_call.h"
 #include "io/loop/files.h"
 #include "io/loop/service.h"
 
@@ -137,6 +139,7 @@ class EngineParent {
         memory_kills_.sampled(io::Loop::now(), io::read_memory_counts(""), {}, 0);
     });
     is_to_stay_stopped() ? stay_stopped() : start();
+    changes_.start(std::bind_front(read_first_start_changes, paths_, facts_.command), [] {});
     loop_.run();
     return {};
   }
@@ -336,13 +339,16 @@ class EngineParent {
   /// fettled restarts no node that has never been healthy. That verdict may be on its way.
   void check_first_start() {
     constexpr core::Duration kVerdictWithin = std::chrono::seconds(3);
-    first_start_.start(shared_.watched ? kVerdictWithin : core::Duration{0}, [this] {
+    constexpr core::Duration kChangesWithin = std::chrono::milliseconds(500);
+    const core::Duration for_changes = shared_.changes() ? core::Duration{0} : kChangesWithin;
+    first_start_.start(shared_.watched ? kVerdictWithin : for_changes, [this] {
       if (shared_.served) return;
       const std::string what =
           "The engine ended before it was healthy: " + facts_.end + "." +
           (exit_code_ == 0
                ? " The command must stay in the foreground, or leave its engine running."
-               : "");
+               : "") +
+          about_first_start_changes();
       output_.say(what);
       shared_.set_end(what + cause_of_end(!shared_.watched));
       exit_with(std::max(exit_code_, EXIT_FAILURE));
@@ -389,6 +395,7 @@ class EngineParent {
   io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_},
       trial_check_{loop_};
   Leftovers leftovers_{loop_};
+  io::BlockingCall changes_{loop_, "changes"};
   io::Signals children_{loop_, {SIGCHLD}, [this](int /*number*/) { sweep(); }};
   std::optional<io::Watched> line_, listener_;
   std::list<Client> clients_;

@@ -8,11 +8,13 @@
 #include <array>
 #include <atomic>
 #include <new>
+#include <optional>
 #include <string>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "cli/up/shared_trial.h"
+#include "core/model/diagnosis.h"
 
 namespace fettle::cli::up {
 
@@ -36,6 +38,17 @@ class SharedState {
   }
   [[nodiscard]] std::string end() const { return end_.data(); }
 
+  /// core::Diagnosis::changes at the first start, for the alerts that precede fettled. Call it
+  /// once.
+  void set_changes(const std::string& clause) {
+    clause.copy(changes_.data(), changes_.size() - 1);
+    has_changes_ = true;
+  }
+  /// Nothing: they are still being read.
+  [[nodiscard]] std::optional<std::string> changes() const {
+    return has_changes_ ? std::optional<std::string>(changes_.data()) : std::nullopt;
+  }
+
   std::atomic<bool> watched = false;  // fettled has been started
   std::atomic<bool> served = false;   // the command has been healthy, with a name also earlier
   std::atomic<pid_t> listener = 0;    // at the engine's port in this start; 0: not known yet
@@ -45,6 +58,8 @@ class SharedState {
   static constexpr std::size_t kEndBytesMax = 700;
   std::atomic<bool> has_end_ = false;
   std::array<char, kEndBytesMax + 1> end_{};
+  std::atomic<bool> has_changes_ = false;
+  std::array<char, core::Diagnosis::kTextBytesMax + 1> changes_{};
 };
 
 inline constexpr const char* kTerminalClosed =

@@ -55,14 +55,16 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
           [this](const core::Sample& sample, const core::Judgement& judgement) {
             directors_.probed(sample, judgement.counted);
             if (sample.skipped) return;
+            changes_.probed(sample, judgement);
             causes_.probed(sample, judgement);
             triggers_.probed(sample);
           },
           {[this](const std::string& node) { return directors_.users_say(node); },
            [this](const std::string& name) { return config_.secrets(name); },
            [this](const std::string& node) { directors_.doubted(node); }, &host_, records_}),
+      changes_(host_, parser, *records_, std::bind_front(&Observer::diagnose, &observer_)),
       causes_(host_, parser, performer_.door(), config_.allow, *records_,
-              {std::bind_front(&Observer::diagnose, &observer_),
+              {std::bind_front(&ChangeWatcher::complete, &changes_),
                std::bind_front(&Observer::gpu_failed, &observer_),
                [this](const std::string& node) {
                  observer_.hurry(node, core::LookTimes::kCanaryGap, core::kCanary);
@@ -201,6 +203,7 @@ void Work::watch(const std::vector<core::Watch>& watches) {
   addresses_.watch(watches);
   observer_.watch(watches);
   outages_.probes(watches);
+  changes_.watch(watches);
   causes_.watch(watches);
   triggers_.watch(watches);
   containers_.watch(watches);

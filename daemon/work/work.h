@@ -13,6 +13,7 @@
 #include "daemon/common/member_files.h"
 #include "daemon/work/at_hand.h"
 #include "daemon/work/cause_watcher.h"
+#include "daemon/work/change_watcher.h"
 #include "daemon/work/container_check.h"
 #include "daemon/work/data_disk.h"
 #include "daemon/work/director_watcher.h"
@@ -142,6 +143,7 @@ class Work final : public api::Backend {
   std::shared_ptr<core::WorkRecords> records_ = std::make_shared<core::WorkRecords>();
   OutageWatch outages_{records_};
   Observer observer_;
+  ChangeWatcher changes_;
   CauseWatcher causes_;
   TriggerWatcher triggers_;
   TrafficWatcher traffic_;

@@ -15,7 +15,7 @@ struct Domain {
   double least = -std::numeric_limits<double>::infinity();
   double most = std::numeric_limits<double>::infinity();
   bool is_whole = false;
-  std::vector<std::string> words{};  // none: any text
+  std::vector<std::string> words;  // none: any text
 };
 Domain domain_of(core::Measure measure);
 

@@ -117,6 +117,7 @@ void PartProcesses::ask_link() {
       return runtime_failed(unit.error());
     }
     command_ = unit->command;
+    unit_files_ = unit->files;
     ready_notice_.reset();
     if (unit->ready_after > core::Duration{0})
       ready_notice_ = {unit->ready_after, unit->only_main_notifies};

@@ -70,6 +70,12 @@ class PartProcesses {
   [[nodiscard]] const std::string& unit() const { return unit_; }
   /// core::UnitFacts::command; empty for a container.
   [[nodiscard]] const std::vector<std::string>& command() const { return command_; }
+  /// core::UnitFacts::files.
+  [[nodiscard]] const std::vector<std::string>& unit_files() const { return unit_files_; }
+  /// As it was inspected last. Nothing for a unit.
+  [[nodiscard]] const std::optional<io::Container>& container() const { return inspected_; }
+  /// The ID of the container that a unit's client runs; empty: none is known.
+  [[nodiscard]] const std::string& wrapped_container() const { return included_.id; }
   /// Of a running unit. `by_server` says only that no other process than the main one may notify.
   [[nodiscard]] std::optional<core::ReadyNotice> ready_notice() const { return ready_notice_; }
   [[nodiscard]] core::StopSign stop_sign() const { return stops_.sign(io::Loop::now()); }
@@ -109,6 +115,7 @@ class PartProcesses {
   std::string unit_;
   core::Address address_;
   std::vector<std::string> command_;
+  std::vector<std::string> unit_files_;
   std::optional<core::ReadyNotice> ready_notice_;
   std::unique_ptr<WrappedContainer> wrapped_;  // null until a client hides its container
   io::ContainerProcess included_;              // in the samples

@@ -40,6 +40,7 @@ struct UnitFacts {
   bool out_of_memory = false;        // its last run ended by a kill for memory
   Duration ready_after{0};           // by the notice of a running unit of Type=notify; else zero
   bool only_main_notifies = false;   // NotifyAccess=main
+  std::vector<std::string> files;    // of a unit: its own, then its drop-ins
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);

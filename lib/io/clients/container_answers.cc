@@ -41,6 +41,18 @@ std::int64_t number_member(const json& object, const char* key) {
   return value.is_number_integer() ? value.get<std::int64_t>() : 0;
 }
 
+/// Podman may leave out the `sha256:` of an image's ID.
+std::string without_algorithm(const std::string& id) { return id.substr(id.find(':') + 1); }
+
+std::vector<std::string> command_in(const json& container) {
+  std::vector<std::string> words{text_member(container, "Path")};
+  if (words.front().empty()) return {};
+  for (const json& word : member_of(container, "Args")) {
+    if (word.is_string()) words.push_back(word.get<std::string>());
+  }
+  return words;
+}
+
 /// An ID goes into paths and command lines.
 bool is_container_id(const std::string& id) {
   constexpr std::size_t kDigits = 64;
@@ -220,7 +232,16 @@ Result<Container> parse_container(std::string_view body) {
   container.stop_timeout_s = number_member(member_of(whole, "Config"), "StopTimeout");
   container.auto_remove = member_of(host, "AutoRemove") == true;
   container.addresses = addresses_in(whole);
+  container.image = text_member(member_of(whole, "Config"), "Image");
+  container.image_id = without_algorithm(text_member(whole, "Image"));
+  container.command = command_in(whole);
+  for (const json& mount : member_of(whole, "Mounts"))
+    container.mounts[text_member(mount, "Destination")] = text_member(mount, "Source");
   return container;
+}
+
+std::string parse_image_id(std::string_view body) {
+  return without_algorithm(text_member(runtime_json(body), "Id"));
 }
 
 std::optional<ContainerEvent> parse_container_event(std::string_view line) {

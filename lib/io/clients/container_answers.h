@@ -85,8 +85,14 @@ struct Container {
   std::int64_t stop_timeout_s = 0;
   bool auto_remove = false;
   std::vector<ContainerAddress> addresses;
+  std::string image;  // its name
+  std::string image_id;
+  std::vector<std::string> command;           // with the entrypoint
+  std::map<std::string, std::string> mounts;  // the host's path, by the container's
 };
 Result<Container> parse_container(std::string_view body);
+/// Of `GET /images/NAME/json`, in the form of Container::image_id. Empty: it has none.
+std::string parse_image_id(std::string_view body);
 
 /// One line of `GET /events` about a container.
 struct ContainerEvent {

@@ -86,6 +86,17 @@ void ContainerApi::inspect_at(const std::string& name_or_id, Done<Container> don
           });
 }
 
+void ContainerApi::image_id(const std::string& image, Done<std::string> done) {
+  request("GET", "/images/" + url_part(image) + "/json", kRespondsWithin,
+          [this, image, done = std::move(done)](const Result<std::string>& body) {
+            if (body) return done(parse_image_id(*body));
+            if (body.error().code != Code::Unreachable || at_ + 1 == sockets_.size())
+              return done(body);
+            ++at_;
+            image_id(image, done);
+          });
+}
+
 void ContainerApi::events(core::WallTime since, std::function<void(const ContainerEvents&)> done) {
   constexpr core::Duration kEventsWithin = std::chrono::seconds(3);
   // Some versions of Podman do not end the stream at `until`, so the body is kept as it comes.

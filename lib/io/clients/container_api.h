@@ -30,6 +30,9 @@ class ContainerApi {
   void inspect(Done<Container> done);
   /// All containers of the first socket, also stopped ones. The name takes no part.
   void list(Done<std::vector<ListedContainer>> done);
+  /// What an image's name stands for at the first socket that can be reached. The container's name
+  /// takes no part.
+  void image_id(const std::string& image, Done<std::string> done);
   /// Past events. A runtime may keep none, so a failure gives an empty result.
   void events(core::WallTime since, std::function<void(const ContainerEvents&)> done);
   void log(std::size_t lines, core::WallTime since, core::WallTime until,

@@ -96,13 +96,18 @@ std::vector<StartFile> start_files_of(const RunningService& service) {
 
 }  // namespace
 
-/// Any other relative word may be a model's name at a hub, or a module of Python.
 std::vector<std::filesystem::path> models_in(const Arguments& command, pid_t pid) {
   std::error_code error;
-  const auto folder = std::filesystem::read_symlink(file_of_process(pid, "cwd"), error);
+  return models_in_folder(command,
+                          std::filesystem::read_symlink(file_of_process(pid, "cwd"), error));
+}
+
+/// Any other relative word may be a model's name at a hub, or a module of Python.
+std::vector<std::filesystem::path> models_in_folder(const Arguments& command,
+                                                    const std::filesystem::path& folder) {
   std::vector<std::filesystem::path> models;
   const auto add = [&](const std::string& flag, const std::string& value) {
-    const bool is_path = value.starts_with('/') || (value.ends_with(".gguf") && !error);
+    const bool is_path = value.starts_with('/') || (value.ends_with(".gguf") && !folder.empty());
     if (is_path && std::ranges::count(kStartModelFlags, flag) > 0) models.push_back(folder / value);
   };
   for (std::size_t i = 1; i < command.size(); ++i) {

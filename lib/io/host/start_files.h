@@ -22,6 +22,9 @@ struct RunningService {
 
 /// The files and folders that the command names as models, if it runs in the folder of `pid`.
 std::vector<std::filesystem::path> models_in(const std::vector<std::string>& command, pid_t pid);
+/// The same for a folder. If that is empty, relative paths are left out.
+std::vector<std::filesystem::path> models_in_folder(const std::vector<std::string>& command,
+                                                    const std::filesystem::path& folder);
 
 /// The command is a shell or an init, which runs the engine as its child.
 bool is_launcher(const std::vector<std::string>& command);

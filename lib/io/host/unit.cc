@@ -60,6 +60,8 @@ struct Properties {
     if (name == "NotifyAccess") return text(reply, notify_access);
     if (name == "InvocationID") return invocation(reply);
     if (name == "ExecStart") return command(reply);
+    if (name == "FragmentPath") return text(reply, *facts.files.emplace(facts.files.begin()));
+    if (name == "DropInPaths") return drop_ins(reply);
     if (name == "Job") return job(reply);
     if (name == "ControlPID") return sd_bus_message_read(reply, "v", "u", &control_pid);
     if (name == "UnitFileState") return text(reply, file_state);
@@ -126,6 +128,14 @@ struct Properties {
       if (read >= 0) read = sd_bus_message_skip(reply, "bttttuii");
       if (read >= 0) read = sd_bus_message_exit_container(reply);
     }
+    if (read >= 0) read = sd_bus_message_exit_container(reply);
+    return read < 0 ? read : sd_bus_message_exit_container(reply);
+  }
+  int drop_ins(sd_bus_message* reply) {
+    int read = sd_bus_message_enter_container(reply, SD_BUS_TYPE_VARIANT, "as");
+    if (read >= 0) read = sd_bus_message_enter_container(reply, SD_BUS_TYPE_ARRAY, "s");
+    const char* path = "";
+    while (read >= 0 && sd_bus_message_read(reply, "s", &path) > 0) facts.files.emplace_back(path);
     if (read >= 0) read = sd_bus_message_exit_container(reply);
     return read < 0 ? read : sd_bus_message_exit_container(reply);
   }

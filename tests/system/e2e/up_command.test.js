@@ -105,6 +105,51 @@ story('a planned restart is refused once the program is gone', async (user) => {
   assert.match(await user.fettle(4, ['restart', node]), /start.sh is missing/);
 });
 
+story('a start that fails is reported with what has changed since the last good one', async (user) => {
+  const receiver = await user.receiver();
+  const script = path.join(user.home, 'start.sh');
+  fs.writeFileSync(script, `#!/bin/sh\nexec ${process.execPath} engine.js $1 generic\n`, { mode: 0o755 });
+  const args = ['--name', 'chat', '--receiver', receiver.url, '--', './start.sh', String(await freePort()), '--key', 'hush'];
+  const alerts = () => receiver.deliveries.map((one) => JSON.stringify(one)).join('\n');
+  const up = await user.up(args);
+  const [, node] = await up.says(/(\S+) is healthy/);
+  await user.isWhole(user.chat('hello'));
+  const recordPath = () => fs.readdirSync(user.home, { recursive: true }).find((name) => name.endsWith('/good-starts'));
+  const record = await eventually(() => fs.readFileSync(path.join(user.home, recordPath()), 'utf8'));
+  assert.doesNotMatch(record, /hush/);
+
+  fs.writeFileSync(script, '#!/bin/sh\necho "error: no such kernel" >&2; exit 3\n');
+  process.kill(user.processes(ENGINE)[0], 'SIGKILL');
+  const fact = /Since its last good start, the start script has changed\./;
+  await eventually(() => assert.match(alerts(), fact));
+  assert.match(await user.fettle(0, ['why', node]), fact);
+  process.kill(-up.pid, 'SIGINT');
+  await up.ended();
+
+  // A new command gets no fettled before it serves.
+  await (await user.up([...args, '--wide'])).ended();
+  await eventually(() => assert.match(alerts(), /the start script has changed, and the flag `--wide` is new\./));
+  assert.doesNotMatch(alerts(), /hush/);
+});
+
+story('a log file has its first lines for a playbook, but none from before', async (user) => {
+  const receiver = await user.receiver();
+  fs.writeFileSync(path.join(user.home, 'engine.log'), 'old: on the CPU\n');
+  fs.chmodSync(path.join(user.home, 'engine.log'), 0o666);
+  fs.writeFileSync(path.join(user.home, 'own.yaml'), `version: 2
+playbooks:
+  - name: own
+    mode: enforce
+    trigger: {log: on the CPU, file: ${user.home}/engine.log}
+    limits: {max_attempts: 3}
+    steps: [{id: say, action: notify.send, input: {receiver: oncall, text: "\${log.line}"}}]
+`);
+  const command = `echo "new: on the CPU" >>engine.log; exec ${process.execPath} engine.js ${await freePort()} generic`;
+  await user.up(['--file', 'own.yaml', '--receiver', receiver.url, '--', 'sh', '-c', command]);
+  await eventually(() => assert.match(JSON.stringify(receiver.deliveries), /new: on the CPU/));
+  assert.doesNotMatch(JSON.stringify(receiver.deliveries), /old: /);
+});
+
 story('URLs may still follow the two dashes', async (user) => {
   const up = await user.up(['--', (await user.server()).url]);
   await up.says(/restarts no node/);
