@@ -36,6 +36,7 @@ void print_checks(const ordered_json& answer, bool verbose) {
   const ordered_json& checks = answer["checks"];
   const ordered_json summaries = answer.value("summaries", ordered_json::object());
   std::vector<std::string> subjects;
+  if (answer.contains("own_view")) subjects.emplace_back("fettle");  // it limits all that follows
   for (const auto& [service, summary] : summaries.items()) subjects.push_back(service);
   for (const ordered_json& check : checks) {
     const std::string about = check.value("about", "");

@@ -48,6 +48,7 @@ class ServiceReader {
     add_outage(all);
     add_lesser_trouble(all);
     if (all.about.condition == Condition::Healthy) add_outlook(all.about);
+    if (state_.on_its_own) add_missing_leader(all);
     return all;
   }
 
@@ -224,6 +225,24 @@ class ServiceReader {
       all.users = is_slow ? "Requests are served, but slowly." : "Some requests fail.";
       if (!is_slow) return;
     }
+  }
+
+  /// Without a leader nothing restores an isolated node, but the gateway uses it as a last resort.
+  void add_missing_leader(ServiceSummary& all) const {
+    std::string to_do = "Bring back enough voters for a leader.";
+    if (service_.nodes.size() == 1) add_sentence(to_do, all.about.to_do);
+    all.about.to_do = std::move(to_do);
+    if (!has_gateway_ || serving_.serving > 0) return;
+    std::vector<std::string> usable;
+    for (const core::NodeSpec& spec : service_.nodes) {
+      const core::NodeState& node = state_.nodes.at(spec.name);
+      if (node.verdict == core::Verdict::Healthy && !core::kept_out_by_person(node))
+        usable.push_back(spec.name);
+    }
+    if (usable.empty()) return;
+    all.about.condition = Condition::Impaired;
+    all.about.is = "is degraded: its only healthy nodes are isolated";
+    all.users = "The gateway can still send requests to " + few(usable) + ".";
   }
 
   /// What a fault would mean for a healthy service.

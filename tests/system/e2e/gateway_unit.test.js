@@ -119,7 +119,7 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
     await t.test("beside it, a user's `fettle up` runs, and that user's commands say whom they mean", async () => {
       await host.run('systemd-run', '--unit=up', '--uid=nobody', 'nohup', 'fettle', 'up', `127.0.0.1:${PORTS[0]}`);
       const status = () => host.run('runuser', '-u', 'nobody', '--', 'sh', '-c', 'fettle status 2>&1');
-      await eventually(async () => assert.match(await status(), /member of your `fettle up`.* is healthy\./s));
+      await eventually(async () => assert.match(await status(), /This is about your `fettle up`.* is healthy\./s));
       // fettled may not have polled the gateway since its restart above.
       await eventually(async () => assert.match(await host.run('fettle', 'status'), /of 2 can serve/));
       await host.run('systemctl', 'kill', '--kill-whom=main', '--signal=HUP', 'up'); // nohup ignores it

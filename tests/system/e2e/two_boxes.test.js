@@ -123,7 +123,7 @@ test("an agent's operator drains its own nodes; without the voter it serves by a
       await untilServed(load);
       await assert.rejects(fettle('status'), /exit 3.*gpu1-8000 .* down/s);
       assert.match(await agent.doctor(), /exit 3.*gpu2 has had no leader.*gpu2-8001: stopped by an operator/);
-      assert.doesNotMatch(await agent.doctor(), /two voters|no `route`|could be taken out/);
+      assert.doesNotMatch(await agent.doctor(), /two voters|no `route`|could be taken out|Nobody is served/);
       await agent.host.run('systemctl', 'start', ENGINES[1]);
       const [crashed, other] = boxes.nodesOn(agent);
       await patiently(async () => assert.ok(await agent.answers(other)));
