@@ -14,6 +14,11 @@
 namespace fettle::cli {
 namespace {
 
+/// nlohmann's empty() is false for every string.
+bool is_blank(const ordered_json& text) {
+  return text.is_string() && text.get_ref<const std::string&>().empty();
+}
+
 std::string ms_text(const ordered_json& value) {
   if (!value.is_number_float()) return value.is_null() ? "-" : value.dump() + " ms";
   std::array<char, 32> text{};
@@ -39,7 +44,7 @@ bool would_be_diverted(const ordered_json& node) {
 /// The reason of its verdict, or else of its diversion.
 std::string reason_cell(const ordered_json& node) {
   const bool only_diverted =
-      (node.value("diverted", false) || would_be_diverted(node)) && node["reason"] == "";
+      (node.value("diverted", false) || would_be_diverted(node)) && is_blank(node["reason"]);
   return cell(only_diverted ? node["diversion"]["reason"] : node["reason"]);
 }
 
@@ -59,7 +64,9 @@ void print_next_acts(const ordered_json& nodes, const std::string& said = "") {
     const std::string next = next_act_text(node);
     if (next.empty() || node["name"] == said || ++count > kShownMax) continue;
     const std::string unit = runs_as(node);
-    line("next for " + cell(node["name"]) + (unit.empty() ? "" : " (" + unit + ")") + ": " + next);
+    std::string text = "next for " + cell(node["name"]);
+    if (!unit.empty()) text += " (" + unit + ")";
+    line(text.append(": ").append(next));
   }
   if (count > kShownMax)
     line("and " + std::to_string(count - kShownMax) + " more: fettle why NODE");
@@ -102,7 +109,7 @@ std::string maintained_host_text(const ordered_json& one) {
   if (one["ended"] == true)
     return "MAINTENANCE: host " + host + " is returning, without alerts" + until + ": " + waits;
   return "MAINTENANCE: host " + host + until + ", by " + cell(one["by"]) +
-         (one["reason"] == "" ? "" : " (" + cell(one["reason"]) + ")") + ": " +
+         (is_blank(one["reason"]) ? "" : " (" + cell(one["reason"]) + ")") + ": " +
          (one["work_can_begin"] == true ? "drained" : waits) +
          ". To end it: fettle restore --host " + host;
 }
@@ -111,7 +118,7 @@ std::string maintained_host_text(const ordered_json& one) {
 void print_orders(const ordered_json& status) {
   for (const ordered_json& freeze : status["freezes"]) {
     const std::string what =
-        freeze["service"] == "" ? "everything" : "service " + cell(freeze["service"]);
+        is_blank(freeze["service"]) ? "everything" : "service " + cell(freeze["service"]);
     line("NO REPAIRS (fettle freeze): " + what + " until " + time_cell(freeze["until"]) + " by " +
          cell(freeze["by"]) + ": " + cell(freeze["reason"]));
   }
@@ -148,11 +155,13 @@ void print_work(const ordered_json& status) {
   for (const ordered_json& one : status.value("rollouts", ordered_json::array())) {
     const std::string name = cell(one["name"]);
     const bool asks = one["waits_for_person"];
-    line((asks ? "WAITS FOR YOU: rollout " : "rollout ") + name + " of " + cell(one["service"]) +
-         ": " + cell(one["now"]) +
-         (asks ? ". To go on: fettle rollout resume " + name +
-                     ". To take it back: fettle rollout abort " + name
-               : ""));
+    std::string text = (asks ? "WAITS FOR YOU: rollout " : "rollout ") + name + " of " +
+                       cell(one["service"]) + ": " + cell(one["now"]);
+    if (asks) {
+      text.append(". To go on: fettle rollout resume ").append(name);
+      text.append(". To take it back: fettle rollout abort ").append(name);
+    }
+    line(text);
   }
   for (const ordered_json& one : status.value("drills", ordered_json::array())) {
     line("DRILL " + cell(one["drill"]) + ": " + cell(one["node"]) + " is broken on purpose (" +

@@ -1,6 +1,6 @@
 // A service with one node is one engine: it has its service's name, and the daemon's summary.
-import { h } from './dom.js';
-import { prose } from './parts.js';
+import {h} from './dom.js';
+import {prose} from './parts.js';
 
 /**
  * @typedef {{condition: string, headline: string, users: string, cause: string, next: string,
@@ -13,10 +13,10 @@ import { prose } from './parts.js';
  * @param {Summary} summary
  * @returns {object[]}
  */
-export function summaryLines({ users, cause, next, to_do: task }) {
+export function summaryLines({users, cause, next, to_do: task}) {
   return [['', users], ['Cause: ', cause], ['Next: ', next], ['To do: ', task]]
-    .filter(([, text]) => text)
-    .map(([label, text]) => h('p.text', { key: label }, label && h('b', label), prose(text)));
+      .filter(([, text]) => text)
+      .map(([label, text]) => h('p.text', {key: label}, label && h('b', label), prose(text)));
 }
 
 /**
@@ -25,4 +25,4 @@ export function summaryLines({ users, cause, next, to_do: task }) {
  * @returns {Service | undefined} its service, if that has no other node
  */
 export const serviceOfOnly = (fleet, node) =>
-  fleet.services.find(({ nodes }) => nodes.length === 1 && nodes[0].name === node);
+    fleet.services.find(({nodes}) => nodes.length === 1 && nodes[0].name === node);

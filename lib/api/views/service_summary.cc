@@ -122,7 +122,7 @@ class ServiceReader {
   }
 
   [[nodiscard]] std::string protection_of_replicas() const {
-    const std::string of_node = summary_of_node(state_, service_.nodes.front().name).next;
+    std::string of_node = summary_of_node(state_, service_.nodes.front().name).next;
     if (service_.observes) return of_node;
     return (service_.traffic.kind.empty() ? "Fettle watches each node. "
                                           : "A node that fails is taken out of traffic. ") +

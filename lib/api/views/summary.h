@@ -18,9 +18,9 @@ enum class Condition : std::uint8_t { Healthy, Paused, Unknown, Starting, Impair
 struct NodeSummary {
   Condition condition = Condition::Healthy;
   std::string is;  // follows a name: `is frozen`
-  std::string cause{};
-  std::string next{};
-  std::string to_do{};  // empty: nothing
+  std::string cause;
+  std::string next;
+  std::string to_do;  // empty: nothing
 };
 NodeSummary summary_of_node(const core::State& state, const std::string& name);
 
