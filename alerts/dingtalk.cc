@@ -22,7 +22,7 @@ class Dingtalk final : public Receiver {
       const std::string sign = io::base64(hmac_sha256(secret_, now + "\n" + secret_));
       hook_.set_query("timestamp=" + now + "&sign=" + url_part(sign));
     }
-    const std::string text = message_text(options_, delivery, kDingtalkBytesMax);
+    const std::string text = titled_text(options_, delivery, kDingtalkBytesMax);
     hook_.post({}, R"({"msgtype":"text","text":{"content":)" + json_text(text) + "}}",
                std::move(done));
   }

@@ -70,7 +70,8 @@ std::string date_of(core::WallTime time) {
 std::string subject_of(const Delivery& delivery) {
   const bool firing = delivery.status == core::AlertStatus::Firing;
   const std::string word(firing ? to_string(delivery.severity) : to_string(delivery.status));
-  const std::string first = delivery.text.substr(0, delivery.text.find('\n'));
+  const std::string first =
+      delivery.title.empty() ? delivery.text.substr(0, delivery.text.find('\n')) : delivery.title;
   return shortened("[" + word + "] " + printable(first), kSubjectBytesMax);
 }
 

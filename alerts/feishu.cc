@@ -27,7 +27,7 @@ class Feishu final : public Receiver {
       : hook_(std::move(hook)), options_(std::move(options)), secret_(std::move(secret)) {}
 
   void deliver(const Delivery& delivery, std::function<void(const Receipt&)> done) override {
-    const std::string text = message_text(options_, delivery, kFeishuBytesMax, escaped);
+    const std::string text = titled_text(options_, delivery, kFeishuBytesMax, escaped);
     hook_.post(
         {}, "{" + signature() + R"("msg_type":"text","content":{"text":)" + json_text(text) + "}}",
         std::move(done));

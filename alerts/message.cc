@@ -53,6 +53,13 @@ std::string message_text(const core::Options& options, const Delivery& delivery,
   return shortened(text ? *text : escape(delivery.text), bytes_max);
 }
 
+std::string titled_text(const core::Options& options, const Delivery& delivery,
+                        std::size_t bytes_max, Escape escape) {
+  if (delivery.title.empty() || !core::text_option(options, "template").empty())
+    return message_text(options, delivery, bytes_max, escape);
+  return shortened(escape(delivery.title) + "\n" + escape(delivery.text), bytes_max);
+}
+
 Result<std::string> optional_secret(const core::ReceiverSpec& spec, const std::string& option,
                                     const ReceiverContext& context) {
   const std::string name = core::text_option(spec.options, option);

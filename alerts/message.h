@@ -20,6 +20,9 @@ core::Values template_values(const Delivery& delivery, Escape escape);
 /// most `bytes_max` bytes, the last of them `…` if there was more.
 std::string message_text(const core::Options& options, const Delivery& delivery,
                          std::size_t bytes_max, Escape escape = as_it_is);
+/// The same for a chat without titles: the title is the first line, unless there is a `template`.
+std::string titled_text(const core::Options& options, const Delivery& delivery,
+                        std::size_t bytes_max, Escape escape = as_it_is);
 
 /// The secret that the option names; empty if it names none.
 Result<std::string> optional_secret(const core::ReceiverSpec& spec, const std::string& option,

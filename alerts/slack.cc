@@ -27,8 +27,8 @@ std::string slack_escaped(const std::string& text) {
 }
 
 Post slack_post(const core::Options& options, const Delivery& delivery) {
-  return {R"({"text":)" +
-          json_text(message_text(options, delivery, kSlackBytesMax, slack_escaped)) + "}"};
+  return {R"({"text":)" + json_text(titled_text(options, delivery, kSlackBytesMax, slack_escaped)) +
+          "}"};
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ std::string wecom_escaped(const std::string& text) {
 }
 
 Post wecom_post(const core::Options& options, const Delivery& delivery) {
-  const std::string text = message_text(options, delivery, kWecomBytesMax, wecom_escaped);
+  const std::string text = titled_text(options, delivery, kWecomBytesMax, wecom_escaped);
   return {R"({"msgtype":"text","text":{"content":)" + json_text(text) + "}}"};
 }
 

@@ -54,11 +54,32 @@ std::string times_of(const ordered_json& incident) {
   return text + ", resolved " + time_cell(incident["resolved_at"]);
 }
 
+/// An older daemon sends no summary.
+void print_head(const ordered_json& incident) {
+  const std::string head = bold("incident " + cell(incident["id"])) + ": " + subject_of(incident) +
+                           " " + coloured(cell(incident["verdict"]));
+  if (!incident.contains("summary")) {
+    line(head + ": " + cell(incident["reason"]));
+    if (const std::string cause = incident.value("cause", ""); !cause.empty())
+      line(printable(cause));
+    return;
+  }
+  const ordered_json& summary = incident["summary"];
+  line(head);
+  line("users:    " + cell(summary["users"]));
+  line("cause:    " + cell(summary["cause"]));
+  line((incident["resolved_at"].is_null() ? "next:     " : "done:     ") + cell(summary["action"]));
+  line("");
+  if (const ordered_json whole = incident.value("part_of", ordered_json()); !whole.is_null())
+    line("This is the service's record of incident " + cell(whole) + ", which has the details.");
+}
+
 }  // namespace
 
 void print_incidents(const ordered_json& answer) {
   Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
   for (const ordered_json& one : answer["incidents"]) {
+    if (!one.value("part_of", ordered_json()).is_null()) continue;
     // The reason of a record of diversions says it already.
     const std::string would = cell(one["node"]) == "-" ? "" : would_have_been(one);
     table.row({cell(one["id"]), subject_of(one), coloured(cell(one["verdict"])),
@@ -89,11 +110,11 @@ std::string losses_text(const ordered_json& incident) {
 }
 
 void print_incident(const ordered_json& incident) {
-  line(bold("incident " + cell(incident["id"])) + ": " + subject_of(incident) + " " +
-       coloured(cell(incident["verdict"])) + ": " + cell(incident["reason"]));
-  if (const std::string cause = incident.value("cause", ""); !cause.empty()) line(printable(cause));
+  print_head(incident);
   line(times_of(incident));
-  print_unit_and_next_act(incident);
+  ordered_json place = incident;
+  if (incident.contains("summary")) place.erase("next_act");
+  print_unit_and_next_act(place);
   for (const ordered_json& fault : incident.value("earlier_faults", ordered_json::array())) {
     line("earlier:  " + time_cell(fault["began_at"]) + " to " + time_cell(fault["ended_at"]) +
          ": " + cell(fault["reason"]));

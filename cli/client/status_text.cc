@@ -190,12 +190,13 @@ void print_cluster(const ordered_json& status) {
   const ordered_json& cluster = status["cluster"];
   const bool alone = cluster["members"].size() == 1;
   const bool leads = !alone && !status.contains("own_view");
+  const ordered_json open = status.value("open_faults", status["open_incidents"]);
   line("");
   line(bold(cell(cluster["name"])) + ": " +
        (leads ? "leader " + cell(cluster["leader"]) + ", term " + cell(cluster["term"]) + ", "
               : "") +
-       "spec revision " + cell(status["revision"]) + ", " + cell(status["open_incidents"]) +
-       " open incident" + (status["open_incidents"] == 1 ? "" : "s"));
+       "spec revision " + cell(status["revision"]) + ", " + cell(open) + " open incident" +
+       (open == 1 ? "" : "s"));
   if (!alone) members_table(cluster["members"]).print();
 }
 

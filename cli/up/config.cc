@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "cli/setup/model_list.h"
 #include "cli/setup/services.h"
+#include "cli/up/own_alerts.h"
 #include "cli/up/sentences.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/unit_name.h"
@@ -141,6 +142,8 @@ std::string comments_of(const std::vector<Service>& services, const Settings& se
     if (!line.empty()) text += "# " + label + ": " + setup::ascii(line) + "\n";
   };
   add("name", settings.paths.name);
+  add("host", short_host_of(settings));
+  if (settings.container) add("cli", cli_in_alerts(settings));
   if (!services.empty()) add("note", summary(settings, services.front().servers.front()));
   for (const auto& [topic, warning] : settings.warnings) add("warning", warning);
   return text;

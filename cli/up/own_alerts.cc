@@ -39,16 +39,18 @@ alerts::Delivery delivery_for(const Settings& settings, const OwnAlert& alert,
   alerts::Delivery out{.cluster = settings.cluster(),
                        .service = settings.command.empty() ? "fettle" : settings.service(),
                        .lasts = alert.about != About::Notice};
-  std::string state = "action needed";
-  if (alert.about == About::Gpu) std::tie(out.severity, state) = std::pair(Warning, "warning");
-  if (!out.lasts) std::tie(out.severity, state) = std::pair(Info, "for your information");
+  std::string state = alert.news == "unwatched" ? " is not watched" : " is down";
+  state += ": action needed";
+  if (alert.about == About::Gpu)
+    std::tie(out.severity, state) = std::pair(Warning, " lacks a GPU: action needed");
+  if (!out.lasts) std::tie(out.severity, state) = std::pair(Info, ": for your information");
   if (alert.news.empty()) {
-    std::tie(out.severity, state) = std::pair(Info, "resolved");
+    std::tie(out.severity, state) = std::pair(Info, ": resolved");
     out.status = core::AlertStatus::Resolved;
   }
-  out.title = out.service + ": " + state;
-  const std::string host = settings.container ? settings.container->host : io::host_name();
-  out.text = out.service + " on " + printable(host) + ": " + alert.text;
+  out.title = out.service + " on " + short_host_of(settings) + state;
+  // Some receivers show no title.
+  out.text = out.service + " on " + short_host_of(settings) + ": " + alert.text;
   out.key = out.cluster + "/up-" + id + "/" + std::string(to_string(out.status)) + "/" +
             std::to_string(now.ms);
   using Json = nlohmann::ordered_json;
@@ -59,6 +61,7 @@ alerts::Delivery delivery_for(const Settings& settings, const OwnAlert& alert,
                   {"cluster", out.cluster},
                   {"incidents", Json::array()},
                   {"runs", Json::array()},
+                  {"title", out.title},
                   {"text", out.text},
                   {"sent_at", to_string(now)}}
                  .dump(-1, ' ', false, Json::error_handler_t::replace);
@@ -90,6 +93,17 @@ Result<std::string> deliver(const Settings& settings, const alerts::Delivery& de
 }
 
 }  // namespace
+
+std::string short_host_of(const Settings& settings) {
+  const std::string host = settings.container ? settings.container->host : io::host_name();
+  return setup::ascii(host.substr(0, host.find('.')));
+}
+
+std::string cli_in_alerts(const Settings& settings) {
+  if (!settings.container) return settings.cli();
+  return "docker compose -p " + settings.container->project + " exec " +
+         settings.container->service + " " + setup::kProgramInContainer;
+}
 
 Result<std::string> send_own_alert(const Settings& settings, const OwnAlert& alert) {
   constexpr std::size_t kFileBytesMax = 4096, kUpdatesMax = 4;
@@ -126,9 +140,15 @@ void alert_of_end(const Settings& settings) {
   if (record) newest.file_secrets = record->file_secrets;
   if (record && newest.file) newest.file->text = record->file;
   OwnAlert alert{About::Outage, why.substr(0, why.find(" Error: ")),
-                 std::string(settings.command.empty() ? "The gateway" : "The engine") +
-                     " is down, because `fettle up` has ended. " + why +
+                 "Requests fail, because `fettle up` has ended. " + why +
                      (settings.is_unit ? " systemd starts it again every 30 s." : "")};
+  // No command runs in a container that has ended.
+  if (settings.container) {
+    alert.text += " The log: `docker compose -p " + settings.container->project + " logs " +
+                  settings.container->service + "`.";
+  } else if (!settings.command.empty()) {
+    alert.text += " The log: `" + settings.cli() + " logs`.";
+  }
   for (int i = 0; i < kTries; ++i) {
     std::this_thread::sleep_for(std::chrono::seconds(i));
     const auto sent = send_own_alert(newest, alert);

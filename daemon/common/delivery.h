@@ -1,6 +1,7 @@
 // An alert as its receiver gets it.
 #pragma once
 
+#include <cstdlib>
 #include <functional>
 
 #include "alerts/receiver.h"
@@ -16,6 +17,9 @@ namespace fettle::daemon {
 inline core::Alert as_received(const core::State& state, core::Alert alert) {
   alert.text =
       spec::with_up_name(state.spec, spec::with_engine_names(state.spec, std::move(alert.text)));
+  alert.text = spec::with_up_host(state.spec, std::move(alert.text));
+  if (const char* program = std::getenv("FETTLE_ALERT_CLI"); program != nullptr && *program != 0)
+    alert.text = spec::with_program(std::move(alert.text), program);
   alert.text += core::private_quotation(state, alert);
   return alert;
 }
@@ -31,7 +35,7 @@ inline alerts::Delivery delivery_without_json(const core::State& state, const co
                             .service = "",
                             .lasts = alert.page.has_value(),
                             .alarm = alert.alarm,
-                            .title = core::title_of(state, alert)};
+                            .title = spec::with_up_host(state.spec, core::title_of(state, alert))};
   const auto first = alert.page || alert.incidents.empty() ? alert.page : alert.incidents.front();
   const auto found = first ? state.incidents.find(*first) : state.incidents.end();
   if (found != state.incidents.end()) delivery.service = found->second.service;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "core/model/unit_name.h"
 #include "spec/up_service.h"
 
 namespace fettle::spec {
@@ -22,6 +23,17 @@ std::string_view engine_argument(std::string_view text, std::size_t at) {
   text = text.substr(0, text.find_first_of(" `,;:)\n"));
   if (text.ends_with('.')) text.remove_suffix(1);
   return text;
+}
+
+/// Where the next advised command begins. `fettle up` and `fettle setup` reach no running member.
+std::size_t next_command(const std::string& text, std::size_t from) {
+  for (auto at = text.find(kAdvisedProgram, std::max<std::size_t>(from, 1));
+       at != std::string::npos; at = text.find(kAdvisedProgram, at + 1)) {
+    const std::string_view rest = std::string_view(text).substr(at + kAdvisedProgram.size());
+    const bool begins_word = text[at - 1] == ' ' || text[at - 1] == '`';
+    if (begins_word && !rest.starts_with("up") && !rest.starts_with("setup")) return at;
+  }
+  return std::string::npos;
 }
 
 /// Null if the service's name is also that of a node, since a command would take the node.
@@ -50,17 +62,30 @@ std::string with_engine_names(const core::Spec& spec, std::string text) {
 }
 
 std::string with_up_name(const core::Spec& spec, std::string text) {
+  for (const std::string& program : up_comments(spec.sources, "cli"))
+    return with_program(std::move(text), program);
   for (const std::string& name : up_comments(spec.sources, "name")) {
-    for (auto at = text.find(kAdvisedProgram, 1); at != std::string::npos;
-         at = text.find(kAdvisedProgram, at)) {
-      const bool begins_word = text[at - 1] == ' ' || text[at - 1] == '`';
+    for (auto at = next_command(text, 0); at != std::string::npos; at = next_command(text, at)) {
       at += kAdvisedProgram.size();
-      if (!begins_word || text.compare(at, 2, "up") == 0 || engine_argument(text, at) == name)
-        continue;
-      const std::string option = "--name " + name + " ";
-      text.insert(at, option);
-      at += option.size();
+      if (engine_argument(text, at) != name) text.insert(at, "--name " + name + " ");
     }
+  }
+  return text;
+}
+
+std::string with_program(std::string text, const std::string& program) {
+  for (auto at = next_command(text, 0); at != std::string::npos; at = next_command(text, at)) {
+    text.replace(at, kAdvisedProgram.size() - 1, program);
+    at += program.size();
+  }
+  return text;
+}
+
+std::string with_up_host(const core::Spec& spec, std::string text) {
+  const std::string member = std::string(" on ") + core::kUpUnit;
+  for (const std::string& host : up_comments(spec.sources, "host")) {
+    for (auto at = text.find(member); at != std::string::npos; at = text.find(member, at + 1))
+      text.replace(at, member.size(), " on " + host);
   }
   return text;
 }

@@ -179,7 +179,7 @@ TEST(Views, TheWebhookBodyIsTheDocumentedOne) {
       webhook_body(example_state(), alert, kExampleTime, [](Index) { return Term{9}; }));
   EXPECT_EQ(keys_of(body),
             (std::vector<std::string>{"version", "key", "status", "severity", "cluster",
-                                      "incidents", "runs", "text", "sent_at"}));
+                                      "incidents", "runs", "title", "text", "sent_at"}));
   EXPECT_EQ(body["version"], 1);
   EXPECT_EQ(body["status"], "firing");
   EXPECT_EQ(body["incidents"].size(), 1U);

@@ -383,6 +383,17 @@ TEST(UpName, IsInTheCommandsOfAnAlert) {
   EXPECT_EQ(spec::with_up_name({}, "More: fettle slo"), "More: fettle slo");
 }
 
+TEST(UpName, InAContainerEachCommandLeadsThereAndTheHostHasItsOwnName) {
+  core::Spec spec;
+  spec.sources = {
+      {"up.yaml", std::string(spec::kUpHeading) +
+                      "# name: code\n# host: gpu1\n# cli: docker exec c /.fettle/fettle\n"}};
+  const std::string text = "Of `fettle up` on fettle-up: `fettle logs code`. More: fettle slo";
+  EXPECT_EQ(spec::with_up_host(spec, spec::with_up_name(spec, text)),
+            "Of `fettle up` on gpu1: `docker exec c /.fettle/fettle logs code`. More: docker exec "
+            "c /.fettle/fettle slo");
+}
+
 TEST(UpName, ReplacesTheNodeInAdvisedCommands) {
   core::Spec spec = spec_with("version: 2");
   const std::string node = spec.services.at(0).nodes.at(0).name;

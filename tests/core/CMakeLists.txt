@@ -39,7 +39,7 @@ fettle_slow_cases(core_test Assignment.*MovesAtMostItsShareAndTwoPoints Ring/Lea
   Versions.ThatAreAlikeAreSeldomTakenForWorse)
 fettle_test(level_test SOURCES cluster/level_test.cc LINKS fettle_core)
 fettle_test(stop_table_test SOURCES repair/operator_stop_test.cc repair/stop_table_test.cc LINKS fettle_core)
-fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core)
+fettle_test(common_alerts_test SOURCES paging/common_alerts_test.cc LINKS fettle_core fettle_spec)
 
 # The random test proves that it finds planted defects, so it compiles the executor that has them.
 # Through it, every full build checks that all planted defects still match the sources.

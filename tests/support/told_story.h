@@ -158,6 +158,11 @@ inline std::string by_level(const std::string& as_released, const std::string& l
   return EngineStory::level < kGateShortAlerts ? as_released : later;
 }
 
+/// The beginning of an alert about one of three nodes.
+inline std::string with_two_serving(const std::string& fault) {
+  return by_level("", in_level_words("2 of 3 chat nodes still serve. ")) + fault;
+}
+
 /// The message has the node's next act as it is now, and does not tell the operator to relax.
 /// Released levels have advice of their own instead.
 inline bool leaves_to_operator(const ToldStory& story, const ToldStory::Message& message,

@@ -1,7 +1,7 @@
 // Views of what happened: incidents with their timelines, and runs with their steps.
 import { h } from './dom.js';
 import {
-  distinct, folded, gravityOf, isSingleHost, nextAct, runsAs, toneOf, wouldHaveBeen,
+  distinct, folded, gravityOf, isSingleHost, listedIncidents, nextAct, runsAs, toneOf, wouldHaveBeen,
 } from './model.js';
 import { incidentOrders, runOrders } from './orders.js';
 import {
@@ -85,7 +85,7 @@ export function blocks({ details }, { node }) {
 }
 
 export function incidentsView({ fleet }) {
-  const list = table('Incidents', fleet.incidents, {
+  const list = table('Incidents', listedIncidents(fleet), {
     Incident: ({ id }) => link('incidents', id, `Incident ${id}`),
     State: (one) => [incidentBadge(one),
       one.acknowledged && h('small', `acknowledged by ${one.acknowledged.by}`)],
@@ -117,16 +117,23 @@ function incidentSide(app, { runs, votes, lessons, earlier_faults: earlier = [] 
   ];
 }
 
+/** @type {(label: string, text: string) => unknown[]} */
+const summaryLine = (label, text) => [h('b', `${label}: `), prose(text)];
+
 export function incidentView(app) {
   const path = `incidents/${app.route.id}`;
   const listed = app.fleet.incidents.find(({ id }) => String(id) === app.route.id);
   const subject = listed ? `: ${listed.node || listed.service}` : '';
   return [heading(`Incident ${app.route.id}${subject}`, listed && incidentBadge(listed)),
     withDetail(app, path, (one) => [
-      h('div.card', h('div.lead.row', h('p.grow', prose(one.reason)), incidentOrders(app, one)),
-        one.cause && h('p.lead', prose(one.cause)),
+      h('div.card', h('div.lead.row', h('p.grow', summaryLine('Users', one.summary.users)),
+        incidentOrders(app, one)),
+        h('p.lead', summaryLine('Cause', one.summary.cause)),
+        h('p.lead', summaryLine(one.resolved_at ? 'Done' : 'Next', one.summary.action)),
         incidentFacts(one, [['Where', where(one)], ['Began', time(one.fault_at)],
-          ['Runs as', runsAs(one)]]), blocks(app, one)),
+          ['Runs as', runsAs(one)],
+          ['Part of', one.part_of && link('incidents', one.part_of, `Incident ${one.part_of}`)]]),
+        blocks(app, one).slice(1)),
       h('div.columns', card('Timeline', null, timeline(one)),
         h('div.stack', traceCard(one), incidentSide(app, one)))])];
 }

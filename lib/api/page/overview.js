@@ -4,7 +4,7 @@ import { summaryLines } from './engine.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
   NODE_STATES, headline, impact, isSingleHost, leadIncident, leadingCause, observing, onlyEngine,
-  openIncidents, rowsOf, stateOf, toneOf,
+  listedIncidents, openFaults, openIncidents, rowsOf, stateOf, toneOf,
 } from './model.js';
 import { nodeTable, stateWords } from './nodes.js';
 import { incidentOrders, runOrders } from './orders.js';
@@ -40,7 +40,7 @@ function summary(app) {
       engine && summaryLines(engine.summary),
       h('p.muted', [!engine && impact(nodes), rescueLine(app)].filter(Boolean).join(' '))),
     h('div.figures', !engine && figure('nodes', 'Nodes serving', serving, nodes.length),
-      figure('incidents', 'Open incidents', fleet.open_incidents),
+      figure('incidents', 'Open incidents', openFaults(fleet)),
       !isSingleHost(fleet) && figure('members', 'Members up', up, members.length)));
 }
 
@@ -127,7 +127,7 @@ function leadCard(app, lead) {
 }
 
 function incidentsCard({ fleet }, lead) {
-  const others = lead ? openIncidents(fleet).filter((one) => one !== lead) : fleet.incidents;
+  const others = lead ? openIncidents(fleet).filter((one) => one !== lead) : listedIncidents(fleet);
   if (lead && others.length === 0) return null;
   const item = (one) => h('li', { key: one.id },
     h('div.row', h('b.grow', link('incidents', one.id, one.node || one.service)),

@@ -14,6 +14,7 @@
 #include "api/views/explanations.h"
 #include "api/views/foreseen_view.h"
 #include "api/views/host_views.h"
+#include "api/views/incident_story.h"
 #include "api/views/node_details.h"
 #include "api/views/overview.h"
 #include "api/views/rollout_views.h"
@@ -82,6 +83,8 @@ Result<ordered_json> one_thing(const Reading& reading, const std::string& kind,
       ordered_json view = incident_view(found->second);
       view["cause"] = core::cause_text(state, found->second);
       view["diagnosis"] = diagnosis_view(state, found->second);
+      view["part_of"] = part_of_view(state, found->second);
+      view["summary"] = summary_view(state, found->second);
       view["playbooks"] = found->second.trace;
       view["lessons"] = core::lessons(state, found->second);
       view["users"] = users_around(state, found->second);

@@ -1,9 +1,12 @@
 // Incidents and runs as JSON: the views of what happened, and of what Fettle did.
 #include <nlohmann/json.hpp>
 
+#include "api/views/incident_story.h"
 #include "api/views/or_null.h"
 #include "api/views/views.h"
+#include "core/paging/incident_summary.h"
 #include "core/repair/observe_mode.h"
+#include "spec/advised_commands.h"
 
 namespace fettle::api {
 
@@ -75,10 +78,23 @@ ordered_json incident_view(const core::Incident& incident) {
           {"diverted_at", or_null(incident.diverted_at)}};
 }
 
+ordered_json part_of_view(const core::State& state, const core::Incident& incident) {
+  const core::Incident* whole = core::listed_in_place_of(state, incident);
+  return whole == nullptr ? ordered_json(nullptr) : ordered_json(whole->id.value);
+}
+
+ordered_json summary_view(const core::State& state, const core::Incident& incident) {
+  const core::IncidentSummary summary = core::summary_of(state, incident);
+  return {{"users", summary.users},
+          {"cause", summary.cause},
+          {"action", spec::with_engine_names(state.spec, summary.action)}};
+}
+
 ordered_json incidents_view(const core::State& state) {
   ordered_json list = ordered_json::array();
   for (auto at = state.incidents.rbegin(); at != state.incidents.rend(); ++at) {
     list.push_back(incident_view(at->second));
+    list.back()["part_of"] = part_of_view(state, at->second);
   }
   return list;
 }

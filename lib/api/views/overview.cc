@@ -5,6 +5,7 @@
 
 #include "api/views/diagnosis_view.h"
 #include "api/views/drill_views.h"
+#include "api/views/incident_story.h"
 #include "api/views/rollout_views.h"
 #include "api/views/views.h"
 #include "core/health/assignment.h"
@@ -89,6 +90,7 @@ ordered_json overview_view(const Snapshot& snapshot) {
     ordered_json brief = incident_view(incident);
     brief["cause"] = core::cause_text(state, incident);
     brief["diagnosis"] = diagnosis_view(state, incident);
+    brief["part_of"] = part_of_view(state, incident);
     brief.erase("timeline");
     brief["severity"] = to_string(incident.severity);
     return brief;

@@ -41,6 +41,7 @@ State copy_of(const State& state, StateParts parts) {
       copy.lost = state.lost;
       break;
     case StateParts::Incidents:
+      take(state.spec, copy.spec, &Spec::services);
       take_incidents(state, copy);
       break;
     case StateParts::Runs:

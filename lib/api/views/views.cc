@@ -17,6 +17,8 @@
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
 #include "core/model/urls.h"
+#include "core/paging/alert_title.h"
+#include "core/paging/incident_summary.h"
 #include "core/planned/drills.h"
 #include "core/planned/new_version.h"
 #include "core/planned/rollouts.h"
@@ -38,6 +40,15 @@ namespace fettle::api {
 using nlohmann::ordered_json;
 
 namespace {
+
+/// The open incidents that the lists show.
+std::size_t open_faults(const core::State& state) {
+  std::size_t open = 0;
+  for (const auto& [id, incident] : state.incidents) {
+    if (!incident.resolved_at && core::listed_in_place_of(state, incident) == nullptr) ++open;
+  }
+  return open;
+}
 
 std::size_t open_incidents(const core::State& state) {
   std::size_t open = 0;
@@ -245,6 +256,7 @@ ordered_json status_view(const Snapshot& snapshot) {
           {"member", snapshot.group.self},
           {"services", services_view(state)},
           {"open_incidents", open_incidents(state)},
+          {"open_faults", open_faults(state)},
           {"problems", problems_of(state)},
           {"critical", problems_of(state, true)},
           {"revision", state.revision},
@@ -541,6 +553,7 @@ std::string webhook_body(const core::State& state, const core::Alert& alert, cor
                {"cluster", state.cluster},
                {"incidents", std::move(incidents)},
                {"runs", std::move(runs)},
+               {"title", spec::with_up_host(state.spec, core::title_of(state, alert))},
                {"text", text_of(alert)},
                {"sent_at", to_string(sent_at)}});
 }

@@ -6,6 +6,10 @@
 namespace fettle::core {
 namespace {
 
+std::string engine_in_words(const std::string& unit) {
+  return unit_kind(unit) == UnitKind::Up ? "the engine" : unit_in_words(unit);
+}
+
 UnitWork::Next answer(TaskState state, std::string text) {
   return {.answer = TaskResult{state, std::move(text), {}}};
 }
@@ -161,7 +165,7 @@ UnitWork::Next UnitWork::watch_start(Time now) {
   const bool has_ended = ends_ > 0 || is_scheduled() || facts_.restarting;
   if (over || ends_ >= kEndsMax || (order_.only_one_try && has_ended)) {
     const std::string times = ends_ < 2 ? "" : std::to_string(ends_) + " times ";
-    return ended(unit_in_words(order_.unit) + " ended " + times + "while it started" +
+    return ended(engine_in_words(order_.unit) + " ended " + times + "while it started" +
                  (last_end_.empty() ? "" : ": " + last_end_));
   }
   if (order_.serves || !is_up(facts_)) return {};
@@ -175,12 +179,11 @@ UnitWork::Next UnitWork::accepts(Time now) {
 }
 
 UnitWork::Next UnitWork::done(Time now, const std::string& what) const {
-  const std::string unit = unit_in_words(order_.unit);
+  const std::string unit = engine_in_words(order_.unit);
   std::string text = by_systemd_ ? unit + " was running again already"
                                  : unit + " " + what + " within " + seconds_text(now - began_);
   if (killed_) {
-    text += "; it did not stop within " + seconds_text(order_.kill_after) +
-            ", so all of its processes were killed";
+    text += "; it had to be killed after " + seconds_text(order_.kill_after);
   }
   Options output;
   if (by_systemd_ && order_.what == UnitOrder::What::Restart) output["fresh"] = true;

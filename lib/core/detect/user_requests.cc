@@ -6,6 +6,13 @@
 #include "base/bytes.h"
 
 namespace fettle::core {
+namespace {
+
+bool is_same_origin(const RequestOrigin& one, const RequestOrigin& other) {
+  return one.client == other.client && one.target == other.target && one.bytes == other.bytes;
+}
+
+}  // namespace
 
 void UserRequests::watch(const DirectorWatch& watch, Time at) {
   source_ = stable_hash(encode(watch.options));
@@ -155,7 +162,12 @@ void UserRequests::ended(const std::string& server, const EndedRequest& request,
   if (request.killed && !request.is_attempt)
     loss = request.status >= kFirstServerError ? Loss::Failed : Loss::Cut;
   BalancerRecord* requests = judge_.requests_at(server);
-  if (loss && requests != nullptr) requests->losses.lost(*loss, at);
+  const auto before = std::exchange(left_, std::nullopt);
+  if (!loss || requests == nullptr) return;
+  if (request.is_attempt && request.ending == Ending::Left) left_ = request;
+  const bool is_second_attempt = left_ && before && before->server != request.server &&
+                                 is_same_origin(before->origin, request.origin);
+  if (!is_second_attempt) requests->losses.lost(*loss, at);
 }
 
 /// A request without a failed attempt counts for a node whose absence it met.
@@ -163,8 +175,9 @@ void UserRequests::rescued(const RescuedRequest& request, Time at) {
   record().rescued(request, at);
   BalancerRecord* requests =
       judge_.requests_at(request.server.empty() ? last_bad_ : request.server);
+  const auto attempt = std::exchange(left_, std::nullopt);
   if (!is_saved(request.result)) {
-    if (requests != nullptr)
+    if (requests != nullptr && !(attempt && is_same_origin(attempt->origin, request.origin)))
       requests->losses.lost(request.had_begun ? Loss::Cut : Loss::Failed, at);
     return;
   }

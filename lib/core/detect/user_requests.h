@@ -118,6 +118,9 @@ class UserRequests {
   std::uint64_t starved_ = 0;  // requests that a load balancer does not count as lost
   std::string starved_at_;     // its process
   std::string last_bad_;       // a server with a bad verdict, or the last that had one
+  /// The gateway's newest report, if that is of an attempt whose client has left, and was counted
+  /// as a loss. Its reports of the same request follow at once.
+  std::optional<EndedRequest> left_;
   std::uint64_t heard_ = 0;
   bool logged_ = false;  // each request is heard of
   bool deaf_ = false;

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "core/act/confidences.h"
+#include "core/health/dropped_jobs.h"
 #include "core/health/history.h"
 #include "core/health/outage_reports.h"
 #include "core/model/error_text.h"
@@ -59,6 +60,9 @@ std::map<std::string, std::string> outage_facts(const std::string& service,
   std::vector<std::string> bypassed;
   for (const auto& [name, node] : record.nodes.all()) {
     if (now < node->bypassed_until) bypassed.push_back(name);
+    const ProcessActivity& activity = node->activity;
+    if (activity.dropped_jobs > 0 && now - activity.dropped_at < std::chrono::minutes(1))
+      facts[dropped_jobs_key(name, activity.dropped_at)] = std::to_string(activity.dropped_jobs);
   }
   if (!bypassed.empty()) facts[bypass_key(service)] = few(bypassed);
   std::erase_if(facts, [](const auto& fact) { return fact.second.empty(); });

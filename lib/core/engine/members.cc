@@ -9,6 +9,7 @@
 #include "core/engine/apply_spec.h"
 #include "core/engine/recovery.h"
 #include "core/health/assignment.h"
+#include "core/health/dropped_jobs.h"
 #include "core/health/gateway_traffic.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
@@ -195,6 +196,7 @@ void update_members(Applying& ap, const command::UpdateMembers& command) {
   for (const MemberFacts& facts : command.facts) {
     if (!may_take(ap.state, facts)) continue;
     record_own_restarts(ap, facts);
+    record_dropped_jobs(ap, facts);
     if (keep_facts(ap.state, facts)) said.push_back(facts.name);
   }
   const LivenessNews news = take_liveness(ap.state, command.lost, command.back);

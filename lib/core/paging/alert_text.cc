@@ -83,4 +83,11 @@ std::string as_sentence(std::string text) {
   return text;
 }
 
+std::string as_statement(std::string clause) {
+  const std::size_t end = clause.find_first_not_of("abcdefghijklmnopqrstuvwxyz'");
+  if (!clause.empty() && end > 0 && (end == std::string::npos || clause[end] == ' '))
+    clause.front() = static_cast<char>(clause.front() - 'a' + 'A');
+  return as_sentence(std::move(clause));
+}
+
 }  // namespace fettle::core

@@ -43,5 +43,7 @@ AlertText fit_alert(std::vector<AlertPart> parts);
 
 /// Adds a full stop, unless the text is empty or ends a sentence already.
 std::string as_sentence(std::string text);
+/// The same with a capital letter, unless the first word may be a name.
+std::string as_statement(std::string clause);
 
 }  // namespace fettle::core

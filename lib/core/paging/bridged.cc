@@ -5,6 +5,7 @@
 #include "core/paging/alert_text.h"
 #include "core/paging/cause_text.h"
 #include "core/paging/outbox.h"
+#include "core/paging/user_text.h"
 #include "core/repair/menders.h"
 #include "core/state/time_words.h"
 
@@ -63,7 +64,10 @@ void tell_if_bridged(Applying& ap, IncidentId outage) {
                                     : crash.earlier_faults.back().reason;
     notice.text =
         fit_alert(
-            {{Needed, as_sentence((name + " crashed: ").append(reason))},
+            {{Needed,
+              as_sentence(((only_node_of(state, over.service) != nullptr ? over.service : name) +
+                           " crashed: ")
+                              .append(without_observers(reason)))},
              {Needed, over.service + " serves again after " +
                           in_words(std::chrono::milliseconds(over.mttr_ms.value_or(0))) + "."},
              {Needed, crash.saved.all() == 0 ? "" : "The gateway " + saved_text(crash.saved) + "."},

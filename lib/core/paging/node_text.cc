@@ -15,15 +15,18 @@
 #include "core/health/votes.h"
 #include "core/model/unit_name.h"
 #include "core/paging/cause_text.h"
+#include "core/paging/user_text.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
+#include "core/repair/next/runner_repair.h"
 #include "core/repair/observe_mode.h"
 #include "core/repair/refusals.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/standby.h"
 #include "core/repair/weigh.h"
+#include "core/state/in_place.h"
 #include "core/state/time_words.h"
 #include "core/state/wording.h"
 
@@ -63,9 +66,9 @@ std::string first_cause_of(const State& state, const Incident& incident) {
   const Run* run = newest_repair(state, incident);
   const bool restarting = run != nullptr && !is_over(run->state) && run->origin == Origin::Repair;
   if (restarting && state.level >= kGateOneStory && node.cause != incident.cause)
-    return incident.reason;
+    return without_observers(incident.reason);
   const bool follows = restarting && is_death(node.cause) && !is_death(incident.cause);
-  return follows ? incident.reason : cause_of(state, node);
+  return follows ? without_observers(incident.reason) : cause_of(state, node);
 }
 
 /// What the newest run that moves traffic has met; empty: nothing.
@@ -107,23 +110,34 @@ std::string loop_sentence(const State& state, const Incident& incident, const No
   const auto died = [](const Vote& vote) { return is_death(vote.outcome); };
   const bool crashes = state.level >= kGateShortAlerts ? incident.crashes == incident.falls
                                                        : std::ranges::any_of(incident.votes, died);
-  return incident.node + (crashes ? " keeps crashing: " : " keeps failing: ") +
-         std::to_string(incident.falls) + " times in " + in_words(state.now - incident.opened) +
+  return (is_only_node(state, incident.node) ? "It" : incident.node) +
+         (crashes ? " keeps crashing: " : " keeps failing: ") + std::to_string(incident.falls) +
+         " times in " + in_words(state.now - incident.opened) +
          (bad ? ". This time: " + first_cause_of(state, incident) + "." : ".");
 }
 
+/// The sentence before it has named the service, and said that it does not serve.
+std::string only_fault_sentence(const State& state, const Incident& incident) {
+  const std::string clause = first_cause_of(state, incident);
+  if (incident.cause == Outcome::NoProgress && !clause.starts_with("it "))
+    return as_sentence("It hangs: " + clause);
+  const bool is_whole = clause.starts_with("it ") || clause.starts_with("its ");
+  return is_whole ? as_statement(clause) : as_sentence("It has failed: " + clause);
+}
+
 /// `chat-a is down and out of traffic: connection refused.`
-std::string state_sentence(const State& state, const std::string& name, const NodeState& node,
+std::string state_sentence(const State& state, const Incident& incident, const NodeState& node,
                            bool outage) {
-  const bool traffic = gets_traffic(state, name);
+  const bool is_only = is_only_node(state, incident.node);
+  const std::string name = is_only ? "It" : incident.node;
+  const bool traffic = gets_traffic(state, incident.node);
   std::string out = traffic || outage ? "" : " and out of traffic";
-  if (!outage && fails_users(state, name)) out = " and STILL GETS TRAFFIC";
+  if (!outage && !is_only && fails_users(state, incident.node)) out = " and STILL GETS TRAFFIC";
   if (node.verdict == Verdict::Down) {
-    if (outage &&
-        state.incidents.at(node.incident.value()).diagnosis.source == Diagnosis::Source::StartLog)
+    if (outage && incident.diagnosis.source == Diagnosis::Source::StartLog)
       return name + " does not start.";
-    return name + " is down" + out + ": " +
-           as_sentence(first_cause_of(state, state.incidents.at(node.incident.value())));
+    if (is_only) return only_fault_sentence(state, incident);
+    return name + " is down" + out + ": " + as_sentence(first_cause_of(state, incident));
   }
   if (is_stalled(node)) {
     return name + " is stalled" + out + ": it hangs, or writes a long response.";
@@ -140,25 +154,26 @@ std::string state_sentence(const State& state, const std::string& name, const No
                                     " responds again, but gets no traffic yet."));
 }
 
-/// The name that `journalctl -u` or `docker logs` needs, and the host to run it on.
-std::string place_sentence(const State& state, const NodeSpec& spec) {
-  if (has_several_parts(state, spec)) {
-    const PartSpec* failed = failed_part(state, spec);
-    if (failed != nullptr && state.lost.contains(failed->host)) return "";
-    if (failed != nullptr)
-      return "The log of " + part_in_words(*failed) + ": `fettle logs " + spec.name + "` there.";
-    const std::vector<PartSpec> parts = head_first(spec);
-    const std::string others = parts.size() == 2 ? part_in_words(parts.back())
-                                                 : std::to_string(parts.size() - 1) + " more parts";
-    return spec.name + " runs as " + part_in_words(parts.front()) + " and " + others + ".";
-  }
-  const std::string host = spec.host.empty() ? "" : " on " + spec.host;
-  if (unit_kind(spec.unit) == UnitKind::Up) return spec.name + " runs under `fettle up`.";
-  if (spec.unit.empty() || unit_kind(spec.unit) == UnitKind::Command)
-    return spec.name + " runs at " + to_string(spec.address) + host + ".";
+/// `fettle logs` can read it.
+bool has_log(const NodeSpec& spec) {
+  return !spec.unit.empty() && unit_kind(spec.unit) != UnitKind::Command;
+}
+
+/// The name that an operator needs for a repair by hand.
+std::string unit_sentence(const NodeSpec& spec) {
+  if (unit_kind(spec.unit) == UnitKind::Up) return "";
   const std::string parts =
       spec.parts.size() < 2 ? "" : ", the first of " + std::to_string(spec.parts.size()) + " parts";
-  return spec.name + " runs as " + unit_in_words(spec.unit) + host + parts + ".";
+  return "It runs as " + unit_in_words(spec.unit) + parts + ".";
+}
+
+/// By the time that an operator reads the alert, a new process has followed the one that failed.
+bool is_in_previous_log(const State& state, const Incident& incident, const NextAct& next) {
+  const Run* run = newest_repair(state, incident);
+  if (run != nullptr && !is_over(run->state) && run->origin == Origin::Repair)
+    return next.what != NextAct::What::Operator && !ends_only_runner(state, *run);
+  return (next.restarts && next.at <= state.now) || keeps_trying(state, incident) ||
+         (crash_loop(incident) && state.nodes.at(incident.node).verdict == Verdict::Healthy);
 }
 
 std::string failed_repair(const State& state, const Incident& incident) {
@@ -166,7 +181,16 @@ std::string failed_repair(const State& state, const Incident& incident) {
   if (run == nullptr) return "";
   if (run->origin != Origin::File && incident.diagnosis.source == Diagnosis::Source::StartLog)
     return "";
-  if (run->origin != Origin::File) return as_sentence("The restart failed: " + run->reason);
+  if (run->origin != Origin::File) {
+    const bool has_waited = std::ranges::any_of(run->steps, [](const StepProgress& step) {
+      return step.means.does == Does::AwaitHealth && step.state == StepState::Failed;
+    });
+    // Its reason then only repeats the fault.
+    if (has_waited) return keeps_trying(state, incident) ? "" : "The restart did not help.";
+    const std::string host = spec_of(state, incident.node)->host + ": ";
+    return as_sentence("The restart failed: " +
+                       run->reason.substr(run->reason.starts_with(host) ? host.size() : 0));
+  }
   return as_sentence("The playbook `" + run->playbook + "` failed: " + run->reason);
 }
 
@@ -224,15 +248,16 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
     const bool may_restart = state.level >= kGateOneStory && !only_observes(state, node.service) &&
                              !why_no_own_restart(state, incident.node);
-    advice = std::string(may_restart ? "Fettle restarts it if it goes down or hangs."
+    advice = std::string(may_restart ? "No repair is due while it serves."
                                      : "Fettle does not repair a node that still serves.") +
              " To do: check its load and its log.";
   }
   if (mender_of(state, incident) == Mender::Both) {
-    return {{Needed, next.text},
-            {Needed, advice.empty() && cause_text(state, incident).empty() ? "To do: read its log."
-                                                                           : advice},
-            {Needed, "Restarts go on until you set `keep_trying: false`."}};
+    return {
+        {Needed, next.text},
+        {Needed,
+         advice.empty() && cause_text(state, incident).empty() ? "To do: find the cause." : advice},
+        {Extra, "Restarts go on until you set `keep_trying: false`."}};
   }
   if (stuck && (!advice.empty() || needs_more_than_restart(node))) return {{Needed, advice}};
   const bool paused = asks != nullptr && asks->awaits != Awaits::Approval;
@@ -284,10 +309,10 @@ std::vector<AlertPart> fault_parts(const State& state, const Incident& incident,
   using namespace node_text;
   const std::string& name = incident.node;
   const NodeState& node = state.nodes.at(name);
-  const bool hurts = !outage && fails_users(state, name);
+  const bool hurts = !outage && fails_users(state, name) && !is_only_node(state, name);
   const bool loop = crash_loop(incident) && !needs_more_than_restart(node);
   std::vector<AlertPart> parts{{Needed, loop ? loop_sentence(state, incident, node)
-                                             : state_sentence(state, name, node, outage)}};
+                                             : state_sentence(state, incident, node, outage)}};
   parts.push_back({Cause, cause_text(state, incident)});
   if (hurts && loop) parts.push_back({Needed, "It STILL GETS TRAFFIC."});
   if (needs_more_than_restart(node)) {
@@ -312,11 +337,40 @@ std::vector<AlertPart> next_parts(const State& state, const Incident& incident, 
   std::vector<AlertPart> parts{
       {Useful, is_replaced(state, *spec, node) ? "A standby has taken over." : ""},
       {Useful, failed_repair(state, incident)},
-      {Useful, observed_sentence(state, incident)},
-      {Needed, place_sentence(state, *spec)}};
+      {Useful, observed_sentence(state, incident)}};
   std::ranges::move(act_parts(state, incident, *spec, next), std::back_inserter(parts));
   parts.push_back({Extra, outlook(state, incident, next, alone)});
+  if (next.what == NextAct::What::Operator && has_log(*spec) && !has_several_parts(state, *spec))
+    parts.push_back({Useful, unit_sentence(*spec)});
+  parts.push_back({Needed, log_sentence(state, *spec, is_in_previous_log(state, incident, next))});
   return parts;
+}
+
+std::string log_sentence(const State& state, const NodeSpec& spec, bool previous) {
+  using namespace node_text;
+  const bool is_only = is_only_node(state, spec.name);
+  const std::string name = is_only ? "It" : spec.name;
+  const std::string command = "`fettle logs " + spec.name + (previous ? " --previous`" : "`");
+  if (has_several_parts(state, spec)) {
+    const PartSpec* failed = failed_part(state, spec);
+    if (failed != nullptr && state.lost.contains(failed->host)) return "";
+    if (failed != nullptr)
+      return "The log of " + part_in_words(*failed) + ": " + command + " there.";
+    const std::vector<PartSpec> parts = head_first(spec);
+    const std::string others = parts.size() == 2 ? part_in_words(parts.back())
+                                                 : std::to_string(parts.size() - 1) + " more parts";
+    return name + " runs as " + part_in_words(parts.front()) + " and " + others + ".";
+  }
+  const std::string host = spec.host.empty() ? "" : " on " + spec.host;
+  if (!has_log(spec)) return name + " runs at " + to_string(spec.address) + host + ".";
+  return "The log" + host + ": " + command + ".";
+}
+
+std::string ending_sentence(const State& state, const Incident& incident) {
+  const std::string& node = incident.node;
+  const bool is_renamed = is_only_node(state, node) && incident.ended.starts_with(node + " ");
+  return as_sentence(is_renamed ? incident.service + incident.ended.substr(node.size())
+                                : incident.ended);
 }
 
 }  // namespace fettle::core

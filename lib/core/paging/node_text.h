@@ -1,5 +1,5 @@
-// The sentences of an alert about its one node: the fault, where the node runs, and what happens
-// next. The incident's node must be in the state. Pure.
+// The sentences of an alert about its one node: the fault, what happens next, and where its log
+// is. The incident's node must be in the state. Pure.
 #pragma once
 
 #include <string>
@@ -17,8 +17,15 @@ bool fails_users(const State& state, const std::string& name);
 /// serves, so it does not matter which gets the traffic.
 std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage);
 
-/// `chat-a runs as vllm.service on gpu1. Fettle restarts it at 11:04:20 UTC.` `alone`: the alert
-/// has nothing else that needs an operator.
+/// `Fettle restarts it at 11:04:20 UTC.`, and where its log is. `alone`: nothing in the alert needs
+/// an operator.
 std::vector<AlertPart> next_parts(const State& state, const Incident& incident, bool alone);
+
+/// The host and the command for the node's log, or else its address. `previous`: of the start
+/// before.
+std::string log_sentence(const State& state, const NodeSpec& spec, bool previous);
+
+/// Why the incident was resolved. An only node has its service's name.
+std::string ending_sentence(const State& state, const Incident& incident);
 
 }  // namespace fettle::core

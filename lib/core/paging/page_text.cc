@@ -1,6 +1,7 @@
 #include "core/paging/page_text.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <ranges>
 #include <utility>
@@ -12,10 +13,12 @@
 #include "core/health/serving.h"
 #include "core/model/spec/versioned_keys.h"
 #include "core/paging/alert_subject.h"
+#include "core/paging/alert_task.h"
 #include "core/paging/cause_text.h"
 #include "core/paging/node_text.h"
 #include "core/paging/released/released_text.h"
 #include "core/paging/run_notices.h"
+#include "core/paging/user_text.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/in_place.h"
@@ -35,10 +38,6 @@ constexpr std::size_t kListedMax = 3;
 
 void append(Parts& parts, const Parts& more) {
   parts.insert(parts.end(), more.begin(), more.end());
-}
-
-std::string counted(std::size_t number, const std::string& noun) {
-  return std::to_string(number) + " " + noun + (number == 1 ? "" : "s");
 }
 
 /// `a`, `a and b`, `a, b, c and 4 more`. There is at least one.
@@ -72,16 +71,6 @@ std::string drill_sentence(const State& state, const std::set<IncidentId>& page)
   return "";
 }
 
-std::string outage_sentence(const State& state, const Incident& outage) {
-  const std::string& name = outage.service;
-  if (!crash_loop(outage)) {
-    return name + (outage.verdict == Verdict::Down ? " is down: " : ": ") + outage.reason + ".";
-  }
-  return name + " keeps going down: " + std::to_string(outage.falls) + " times in " +
-         in_words(state.now - outage.opened) +
-         (outage.resolved_at ? "." : ", and now " + outage.reason + ".");
-}
-
 /// For the troubles whose own sentence has no advice.
 std::string trouble_advice(const State& state, const Incident& incident) {
   const auto found = std::ranges::find(state.troubles, incident.id,
@@ -101,18 +90,20 @@ std::string trouble_advice(const State& state, const Incident& incident) {
   }
 }
 
+/// The only node's own sentence follows, and says better what is wrong.
+bool is_told_by_node(const State& state, const AlertSubject& subject, const Incident& outage) {
+  const Incident* node = subject.nodes.empty() ? nullptr : subject.nodes.front();
+  return node != nullptr && node->service == outage.service && is_only_node(state, node->node) &&
+         (!crash_loop(outage) || crash_loop(*node));
+}
+
 /// The outages, then the other troubles.
 Parts headline_parts(const State& state, const AlertSubject& subject) {
   std::vector<std::string> all;
   all.reserve(subject.outages.size() + subject.troubles.size());
   for (const Incident* one : subject.outages) {
-    // The node's own sentence follows, and says better what is wrong.
-    const bool by_node = state.level >= kGateOneStory && subject.nodes.size() == 1 &&
-                         subject.is_down(one->service) && !crash_loop(*one) &&
-                         is_only_node(state, subject.nodes.front()->node) &&
-                         subject.nodes.front()->service == one->service &&
-                         !somebody_serves(state, one->service);
-    all.push_back(by_node ? one->service + " is down." : outage_sentence(state, *one));
+    all.push_back(is_told_by_node(state, subject, *one) ? serving_sentence(state, one->service)
+                                                        : outage_in_words(state, *one));
   }
   for (const Incident* one : subject.troubles) {
     all.push_back((one->service == kOwnService ? "" : one->service + ": ") +
@@ -123,7 +114,8 @@ Parts headline_parts(const State& state, const AlertSubject& subject) {
     parts.push_back({parts.empty() ? Needed : Useful, text});
   }
   if (all.size() > kListedMax) {
-    parts.push_back({Useful, "And " + counted(all.size() - kListedMax, "more incident") + "."});
+    parts.push_back(
+        {Useful, "And " + counted_noun(all.size() - kListedMax, "more incident") + "."});
   }
   return parts;
 }
@@ -163,15 +155,6 @@ Parts other_node_parts(const State& state, const AlertSubject& subject) {
   return parts;
 }
 
-std::string serving_sentence(const State& state, const std::string& service) {
-  const Serving serving = serving_of(state, service);
-  if (serving.serving == 0)
-    return "No " + service + reworded(state, " server serves.", " node serves.");
-  return (serving.few() ? "Only " : "") + std::to_string(serving.serving) + " of " +
-         counted(serving.active, service + reworded(state, " server", " node")) +
-         (serving.serving == 1 ? " still serves." : " still serve.");
-}
-
 /// For the services of the nodes, unless an outage says it.
 Parts serving_parts(const State& state, const AlertSubject& subject) {
   Parts parts;
@@ -188,17 +171,18 @@ Parts serving_parts(const State& state, const AlertSubject& subject) {
 Parts node_parts(const State& state, const AlertSubject& subject) {
   const Incident& first = *subject.nodes.front();
   const bool outage = subject.is_down(first.service);
+  const bool is_only = is_only_node(state, first.node);
   const bool hurts = !outage && fails_users(state, first.node);
   // A playbook's text replaces Fettle's, but hides neither users' errors nor a hardware fault.
   const bool own = texts_for_page(state, first).empty() || hurts ||
                    needs_more_than_restart(state.nodes.at(first.node));
-  Parts parts = own ? fault_parts(state, first, outage) : Parts{{Cause, cause_text(state, first)}};
+  // What users experience comes first. A node that still gets their requests is that.
+  const bool serving_leads = own && (is_only || !hurts);
+  Parts parts = serving_leads ? serving_parts(state, subject) : Parts{};
+  append(parts, own ? fault_parts(state, first, outage) : Parts{{Cause, cause_text(state, first)}});
   append(parts, playbook_parts(state, subject));
   append(parts, other_node_parts(state, subject));
-  append(parts, serving_parts(state, subject));
-  const auto needs_operator = [&](const Incident* one) {
-    return mender_of(state, *one) != Mender::Fettle;
-  };
+  if (!serving_leads) append(parts, serving_parts(state, subject));
   const auto is_held = [&](const Incident* one) {
     return one->service == first.service && waits_for_calm(state, *one);
   };
@@ -207,9 +191,7 @@ Parts node_parts(const State& state, const AlertSubject& subject) {
     const std::string& why = state.panics.at(first.service).reason;
     parts.push_back({Useful, "Fettle holds back its repairs, because " + why + "."});
   }
-  const bool alone =
-      !held && subject.troubles.empty() && std::ranges::none_of(subject.nodes, needs_operator);
-  append(parts, next_parts(state, first, alone));
+  append(parts, next_parts(state, first, !held && task_of(state, subject) == AlertTask::Repairing));
   for (const Incident* other : subject.nodes | std::views::drop(1)) {
     if (asking_run(state, *other) == nullptr) continue;
     parts.push_back({Useful, "For " + other->node + ": " + next_act(state, other->node).text});
@@ -237,6 +219,21 @@ std::string playbook_gap_sentence(const State& state, const std::string& service
   return "";
 }
 
+/// For an outage while no node has an incident.
+std::string advice_without_fault(const State& state, const Incident& outage) {
+  const NodeSpec* only = only_node_of(state, outage.service);
+  if (const NodeSpec* due = node_due_for_restart(state, outage.service)) {
+    return (only != nullptr ? "It" : due->name) + " is idle, although it has work. " +
+           next_act(state, due->name).text;
+  }
+  const bool has_advice = cause_text(state, outage).contains("To do: ");
+  const std::string log = only != nullptr ? log_sentence(state, *only, false) : "";
+  if (has_advice) return log;
+  if (only != nullptr) return "Its probes pass, so no repair is due. To do: find the cause. " + log;
+  return "No node fails its probes, so no repair is due. To do: see which requests fail, and "
+         "where, with `fettle requests`.";
+}
+
 /// What the operator can do about an outage, beyond the repair of its nodes.
 std::string outage_advice(const State& state, const AlertSubject& subject) {
   std::string gap = playbook_gap_sentence(state, subject.outages.front()->service);
@@ -256,58 +253,8 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
                     "Fettle does not repair planned work. To do: finish it, or start a node.");
   if (subject.nodes.empty() && is_gap_planned(state, subject.outages.front()->service))
     return "A planned restart of its only node is under way.";
-  if (!waiting_advice(state, subject).empty()) return "";
-  const bool unexplained = subject.nodes.empty() && !subject.outages.front()->resolved_at;
-  const ServiceSpec* service =
-      unexplained ? find_service(state.spec, subject.outages.front()->service) : nullptr;
-  if (service != nullptr && service->judges_work) {
-    return "Fettle finds no node to repair yet. One that stays idle while requests wait, or fails "
-           "every request, gets a restart. To do: run `fettle doctor`.";
-  }
-  if (service != nullptr && service->restart_slow && could_restart_slow_nodes(*service)) {
-    return "Fettle finds no node to repair yet. One that is idle and gives only 503 for 2 minutes "
-           "may get a restart. To do: run `fettle doctor`.";
-  }
-  return unexplained
-             ? reworded(state, "Fettle finds no server to repair. To do: run `fettle doctor`.",
-                        "Fettle finds no node to repair. To do: run `fettle doctor`.")
-             : "";
-}
-
-/// What users noticed; empty if no request was lost.
-std::string loss_sentence(const State& state, const Incident& incident) {
-  const Losses& lost = incident.lost;
-  std::vector<std::string> parts;
-  if (lost.failed > 0) parts.push_back(counted(lost.failed, "request") + " failed");
-  if (lost.cut > 0) parts.push_back(counted(lost.cut, "response") + " broke off");
-  if (lost.late > 0) parts.push_back(counted(lost.late, "response") + " came late");
-  // The alert's times are those of the newest fault, and the counts those of the whole incident.
-  const bool spans_more = state.level >= kGateOutageWatch && !incident.earlier_faults.empty() &&
-                          incident.earlier_faults.front().began < incident.fault_at &&
-                          !crash_loop(incident) && !parts.empty();
-  return as_sentence((spans_more ? "With the incident's earlier faults, " : "") + joined(parts));
-}
-
-/// Empty if the gateway saved no request in these incidents.
-std::string saves_sentence(const auto& incidents) {
-  Saves saves;
-  for (const Incident* incident : incidents) saves += incident->saved;
-  return saves.all() == 0 ? "" : "The gateway " + saved_text(saves) + ".";
-}
-
-/// Of the newest fault, or of a whole crash loop.
-std::string duration_sentence(const State& state, const Incident& incident) {
-  const bool loop = crash_loop(incident) && !incident.timeline.empty();
-  constexpr std::int64_t kSecondMs = 1000;  // the sentence has no finer times
-  const std::int64_t unseen = (incident.detected_at.ms - incident.fault_at.ms) / kSecondMs;
-  const WallTime began{incident.detected_at.ms - (unseen * kSecondMs)};
-  const WallTime from = loop ? incident.timeline.front().at : began;
-  const WallTime to = incident.resolved_at.value_or(state.wall);
-  const Duration length = std::chrono::milliseconds(to.ms - from.ms);
-  const bool exact = length < std::chrono::minutes(2);
-  return "The fault lasted " + in_words(length) + " (" + clock_time(from, state.wall, exact) +
-         " to " + clock_time(to, state.wall, exact) + ")." +
-         (loop ? " It went down " + std::to_string(incident.falls) + " times." : "");
+  if (!subject.nodes.empty() || subject.outages.front()->resolved_at) return "";
+  return advice_without_fault(state, *subject.outages.front());
 }
 
 /// The incidents that the newest firing message can have been about: an outage first, else the one
@@ -329,6 +276,35 @@ std::vector<const Incident*> ended_since(const State& state, const std::set<Inci
     return std::pair(is_outage(state, *one), end_of(one));
   });
   return ended;
+}
+
+/// The incidents that have counted the losses of `first`. That of a node which was repaired soon
+/// after its outage was alerted is on no page.
+std::vector<const Incident*> nodes_behind(const State& state, const Incident& first,
+                                          const std::vector<const Incident*>& ended) {
+  if (state.level < kGateCauses || !is_outage(state, first)) return {&first};
+  std::vector<const Incident*> nodes;
+  std::ranges::copy_if(ended, std::back_inserter(nodes), [&](const Incident* one) {
+    return !one->node.empty() && one->service == first.service;
+  });
+  for (const auto& [name, node] : state.nodes) {
+    const auto id = node.service == first.service ? node.last_incident : std::nullopt;
+    if (!id || !state.incidents.contains(*id)) continue;
+    const Incident& last = state.incidents.at(*id);
+    if (last.resolved_at.value_or(state.wall) >= first.detected_at &&
+        std::ranges::count(nodes, last.id, &Incident::id) == 0)
+      nodes.push_back(&last);
+  }
+  return nodes;
+}
+
+/// While Fettle repairs the fault, and after that, the advice on its cause is no task.
+void defer_advice(Parts& parts) {
+  const std::string task = "To do: ";
+  for (AlertPart& part : parts) {
+    const std::size_t at = part.rank == Cause ? part.text.find(task) : std::string::npos;
+    if (at != std::string::npos) part.text.replace(at, task.size(), "Advice for later: ");
+  }
 }
 
 }  // namespace
@@ -360,6 +336,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
   if (state.level >= kGateCauses && subject.troubles.empty() && !subject.nodes.empty())
     main = subject.nodes.front()->id;
   parts.push_back(more_in(main));
+  if (task_of(state, subject) == AlertTask::Repairing) defer_advice(parts);
   return fit_alert(std::move(parts));
 }
 
@@ -368,26 +345,26 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
   if (state.level < kGateShortAlerts) return {.text = released::resolved_text(state, page)};
   const std::vector<const Incident*> ended = ended_since(state, page, fired);
   const Incident& first = *ended.front();
-  Parts parts{{Needed, as_sentence(first.ended)},
-              {Needed, duration_sentence(state, first)},
-              {Useful, loss_sentence(state, first)},
-              {Extra, saves_sentence(ended)}};
+  const std::vector<const Incident*> nodes = nodes_behind(state, first, ended);
+  const Incident& main = nodes.empty() ? first : *nodes.front();
+  const bool is_one_fault = &main != &first && is_only_node(state, main.node);
+  Parts parts{{Needed, ending_sentence(state, first)},
+              {Needed, duration_sentence(state, first, is_one_fault ? &main : nullptr)},
+              {Needed, loss_sentences(state, nodes)},
+              {Extra, saves_sentence(is_outage(state, first) && !nodes.empty() ? nodes : ended)}};
   std::size_t others = 0;
   for (const Incident* other : ended | std::views::drop(1)) {
     const bool implied = is_outage(state, first) && other->service == first.service;
-    if (!implied && ++others <= kListedMax) parts.push_back({Useful, as_sentence(other->ended)});
+    if (!implied && ++others <= kListedMax)
+      parts.push_back({Useful, ending_sentence(state, *other)});
   }
   if (others > kListedMax) {
-    parts.push_back({Useful, "And " + counted(others - kListedMax, "more incident") + " ended."});
+    parts.push_back(
+        {Useful, "And " + counted_noun(others - kListedMax, "more incident") + " ended."});
   }
-  const auto of_node =
-      std::ranges::find_if(ended, [](const Incident* one) { return !one->node.empty(); });
-  const bool leads_there =
-      state.level >= kGateCauses && is_outage(state, first) && of_node != ended.end();
-  const Incident& main = leads_there ? **of_node : first;
-  if (leads_there) parts.push_back({Useful, loss_sentence(state, main)});
   if (has_untold_cause(main)) parts.push_back({Cause, cause_text(state, main)});
   parts.push_back(more_in(main.id));
+  defer_advice(parts);
   return fit_alert(std::move(parts));
 }
 

@@ -1,5 +1,5 @@
 // The text of an alert, for an operator who was asleep a minute ago: what users suffer, one cause,
-// where it runs, and what happens next. It describes one node and names the others. Levels 1 and 2
+// what happens next, and the log. It describes one node and names the others. Levels 1 and 2
 // keep their wording (released/released_text.h). Pure.
 #pragma once
 

@@ -211,14 +211,7 @@ std::string slow_restart_outlook(const State& state, const std::string& name) {
     return "Fettle does not restart it: " + hold->reason +
            ". To do: check its load and its log, or restart it.";
   }
-  const Outcome cause = is_bad(node.verdict) ? node.cause : Outcome::Pass;
-  const char* condition = cause == Outcome::Full ? "it is five times slower, or idle with only 503,"
-                          : cause == Outcome::Warned
-                              ? "a model that fitted before stays off the GPU"
-                              : "it is five times slower";
-  return std::string("Fettle restarts it once if ") + condition + " for " +
-         in_words(kSlowRestartsAfter) +
-         ", and neither other requests nor its host may be the cause.";
+  return "No restart is due yet. To do: check its load and its log.";
 }
 
 std::string slow_warning(const State& state, const std::string& key, const std::string& text) {

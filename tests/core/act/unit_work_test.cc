@@ -93,8 +93,7 @@ TEST(UnitWork, WhatDoesNotStopIsKilledOnce) {
   EXPECT_EQ(story.hears(stopping("a")).ask, Ask::Nothing) << "once is enough";
   story.hears(running("b", seconds(0)));
   EXPECT_EQ(story.work.accepts(story.now).answer->text,
-            "vllm.service started within 30 s; it did not stop within 30 s, so all of its "
-            "processes were killed");
+            "vllm.service started within 30 s; it had to be killed after 30 s");
 }
 
 TEST(UnitWork, WhatSomebodyStoppedStaysStoppedUnlessAPersonAsks) {

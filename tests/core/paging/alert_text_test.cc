@@ -98,7 +98,7 @@ TEST(AlertText, CarriesNoCrashLoopAlongThatIsOver) {
   const IncidentId loop = *story.node("a").last_incident;
   const IncidentId open = *story.node("b").incident;
   const std::string text = firing_text(story.engine.state(), {loop, open}).text;
-  EXPECT_TRUE(text.starts_with("b is down")) << text;
+  EXPECT_TRUE(text.starts_with(with_two_serving("b is down"))) << text;
   EXPECT_FALSE(text.contains("keeps")) << text;
   EXPECT_TRUE(text.ends_with("fettle incidents " + std::to_string(open.value))) << text;
 

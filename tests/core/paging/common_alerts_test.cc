@@ -7,10 +7,15 @@
 #include <sstream>
 #include <string_view>
 
+#include "core/health/dropped_jobs.h"
 #include "core/health/outage_reports.h"
 #include "core/model/container_name.h"
 #include "core/model/host_probes.h"
+#include "core/model/known_errors.h"
 #include "core/paging/alert_text.h"
+#include "core/paging/alert_title.h"
+#include "core/paging/incident_summary.h"
+#include "spec/advised_commands.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 
@@ -80,8 +85,132 @@ void requests_fail(ToldStory& story) {
 struct Case {
   std::string title;
   Spec spec;
-  void (*happens)(ToldStory&);
+  std::function<void(ToldStory&)> happens;
 };
+
+/// A unit on m2 behind the gateway on m1, changed by `change`.
+Spec one_engine(void (*change)(ServiceSpec&) = nullptr) {
+  Spec spec = unit_spec({"chat-a"});
+  spec.services[0].traffic.kind = kGatewayKind;
+  spec.services[0].probes[0].start_period = minutes(3);
+  if (change != nullptr) change(spec.services[0]);
+  return spec;
+}
+
+void host_finds(ToldStory& story, Outcome outcome, const std::string& text) {
+  story.says("m2", "chat-a",
+             {.question = kProcess,
+              .grade = outcome == Outcome::Pass ? Verdict::Healthy : Verdict::Down,
+              .outcome = outcome,
+              .age = seconds(outcome == Outcome::NoProgress ? 14 : 0),
+              .host = {.text = text}});
+  story.live(Duration{0});
+}
+
+void engine_exits(ToldStory& story) {
+  host_finds(story, Outcome::Exited, "its process exited with code 1");
+  story.dies("chat-a");
+}
+
+void engine_returns(ToldStory& story) {
+  host_finds(story, Outcome::Pass, "");
+  story.returns("chat-a");
+  story.live(seconds(15));
+}
+
+void log_shows(ToldStory& story, Diagnosis::Source source, const std::string& line) {
+  const Opinion opinion{"chat-a", watch_revision_of(story.engine.state(), "chat-a", "m2"),
+                        ++story.sequence, story.node("chat-a").opinions.at("m2").classes,
+                        diagnose(source, line, {})};
+  story.tell(command::ReportOpinions{"m2", "i-m2", {opinion}});
+}
+
+void reports(ToldStory& story, const std::string& host, Texts facts) {
+  MemberFacts known = story.engine.state().members.at(host);
+  known.lacks = std::move(facts);
+  story.meets(std::move(known));
+  story.live(seconds(5));
+}
+
+void queue_stalls(ToldStory& story) {
+  const ActivityReport idle{.is = Activity::Idle, .limit = {{HangLimit::Idle, minutes(2)}}};
+  story.says("m2", "chat-a",
+             {.question = kProcess, .grade = Verdict::Healthy, .findings = {.activity = idle}});
+  story.live(seconds(50));
+  reports(story, "m1",
+          {{outage_key("chat"), "jobs wait in a queue, and nothing works on them"},
+           {outage_age_key("chat"), "60000"}});
+  story.live(seconds(55));
+  host_finds(story, Outcome::NoProgress, "its processes are idle while jobs wait in its queue");
+  story.no_request_runs();
+  story.live(seconds(10));
+  reports(story, "m2", {{dropped_jobs_key("chat-a", story.now), "9"}});
+  reports(story, "m1", {});
+  engine_returns(story);
+}
+
+void never_starts_again(ToldStory& story) {
+  story.acts[kRestartUnit] = TaskState::Failed;
+  engine_exits(story);
+  log_shows(story, Diagnosis::Source::StartLog, "torch.OutOfMemoryError: CUDA out of memory.");
+  story.live(minutes(20));
+}
+
+void hangs(ToldStory& story) {
+  host_finds(story, Outcome::NoProgress,
+             "its processes use neither CPU nor GPU while requests wait");
+  story.no_request_runs();
+  story.live(seconds(20));
+  engine_returns(story);
+}
+
+/// The engine is back after this time.
+auto crash_of(Duration length) {
+  return [length](ToldStory& story) {
+    story.acts[kRestartUnit] = TaskState::Open;
+    engine_exits(story);
+    story.live(length);
+    story.ends(kRestartUnit, TaskState::Done);
+    engine_returns(story);
+  };
+}
+
+std::vector<Case> faults_of_one_engine() {
+  const auto direct = [](ServiceSpec& service) { service.traffic = {}; };
+  const auto quiet = [](ServiceSpec& service) { service.quiet_crashes = true; };
+  const auto by_hand = [](ServiceSpec& service) { service.nodes[0].unit.clear(); };
+  const auto observed = [](ServiceSpec& service) { service.observes = true; };
+  return {{"One engine crashes, and is back at once", one_engine(quiet), crash_of(seconds(10))},
+          {"One engine crashes, and starts slowly", one_engine(quiet), crash_of(seconds(90))},
+          {"One engine without a gateway crashes", one_engine(direct), crash_of(seconds(40))},
+          {"One engine crashes with an error that a restart cures", one_engine(),
+           [](ToldStory& story) {
+             engine_exits(story);
+             log_shows(story, Diagnosis::Source::ServingLog,
+                       "RuntimeError: CUDA error: an illegal memory access was encountered");
+             story.live(seconds(20));
+             engine_returns(story);
+           }},
+          {"One engine hangs", one_engine(), hangs},
+          {"The queue of one engine stalls", one_engine(), queue_stalls},
+          {"One engine does not start again", one_engine(), never_starts_again},
+          {"One engine keeps crashing", one_engine(quiet),
+           [](ToldStory& story) {
+             for (int crash = 0; crash < 3; ++crash) {
+               crash_of(seconds(10))(story);
+               story.live(minutes(2));
+               if (crash < 2) story.begin();
+             }
+           }},
+          {"One engine that Fettle cannot restart crashes", one_engine(by_hand), crashes},
+          {"One engine crashes in observe mode", one_engine(observed), crashes},
+          {"One engine loses its GPU", one_engine(), loses_a_gpu},
+          {"One engine fails most requests, and its probes pass", one_engine(), requests_fail},
+          {"One engine is slow", one_engine(), [](ToldStory& story) {
+             story.all_say("chat-a", Verdict::Degraded, Outcome::Slow);
+             story.live(kUntilWarned);
+           }}};
+}
 
 std::vector<Case> faults_of_a_node() {
   const auto in_container = [](Spec&, ServiceSpec& service) {
@@ -176,7 +305,30 @@ std::vector<Case> with_operators() {
            }}};
 }
 
-/// The title and the alerts, a line each.
+/// A title and its text must give the same task, and promise nothing that depends on more faults.
+void check_task(const std::string& title, const std::string& text) {
+  static const std::regex kConditional(R"(\b(may get|may come|restarts it (once )?if)\b)");
+  EXPECT_FALSE(std::regex_search(text, kConditional)) << text;
+  EXPECT_FALSE(title.ends_with("action needed") && text.contains("Nothing to do")) << text;
+  EXPECT_FALSE(title.ends_with("repairing it") && text.contains("To do:")) << text;
+}
+
+/// Of the incidents that a list shows.
+std::string summaries_of(const State& state, std::uint64_t first) {
+  std::string lines;
+  std::size_t listed = 0;
+  for (const auto& [id, incident] : state.incidents) {
+    if (id.value < first || listed_in_place_of(state, incident) != nullptr) continue;
+    ++listed;
+    const IncidentSummary summary = summary_of(state, incident);
+    lines += "incident " + std::to_string(id.value) + "\n  users: " + summary.users +
+             "\n  cause: " + summary.cause + "\n  action: " + summary.action + "\n";
+  }
+  EXPECT_EQ(listed, 1U) << "one fault is one incident";
+  return lines;
+}
+
+/// The alerts with their titles, and for one engine its incident.
 std::string alerts_of(const Case& one) {
   static const std::regex kPrivateWords(
       R"(\b(directors?|told|looks|heard|well|people|persons?|seen from)\b)", std::regex::icase);
@@ -186,27 +338,40 @@ std::string alerts_of(const Case& one) {
   facts.allow["units"] = {"*.service"};
   facts.allow["containers"] = {"*"};
   story.meets(facts);
+  story.live(hours(3));
   story.begin();
+  const std::uint64_t first = story.engine.state().next_incident;
+  std::map<std::string, std::string> titles;  // by key
+  story.receiver = [&](const Alert& alert, const std::string& /*by*/) {
+    titles[alert.key] = title_of(story.engine.state(), alert);
+    return DeliveryResult::Delivered;
+  };
   one.happens(story);
   EXPECT_FALSE(story.heard.empty());
   std::string lines = "# " + one.title + "\n";
   for (const ToldStory::Message& message : story.heard) {
     const std::string& text = message.alert.text;
-    EXPECT_LE(text.size(), kAlertBytesMax) << text;
+    const bool has_cause = text.contains("Error");
+    EXPECT_LE(text.size(), kAlertBytesMax + (has_cause ? kCauseBytesMax : 0)) << text;
     EXPECT_FALSE(text.contains("…")) << "a common alert is not cut: " << text;
     EXPECT_FALSE(std::regex_search(text, kPrivateWords)) << text;
-    lines += std::string(to_string(message.alert.severity)) + ": " + text + "\n";
+    const std::string& title = titles.at(message.alert.key);
+    check_task(title, text);
+    lines.append("[").append(to_string(message.alert.severity)).append("] ").append(title);
+    lines.append("\n  ").append(spec::with_engine_names(one.spec, text)).append("\n");
   }
-  return lines;
+  return lines +
+         (one.spec.services[0].nodes.size() == 1 ? summaries_of(story.engine.state(), first) : "");
 }
 
 TEST(CommonAlerts, AreShortUseStandardTermsAndReadAsRecorded) {
   std::string all;
   std::size_t cases = 0;
-  for (const auto& group : {faults_of_a_node(), wider_faults(), with_operators()}) {
+  for (const auto& group :
+       {faults_of_one_engine(), faults_of_a_node(), wider_faults(), with_operators()}) {
     for (const Case& one : group) all += (cases++ == 0 ? "" : "\n") + alerts_of(one);
   }
-  EXPECT_EQ(cases, 20U);
+  EXPECT_EQ(cases, 33U);
   if (rewrites) std::ofstream(kFile) << all;
   std::ostringstream recorded;
   recorded << std::ifstream(kFile).rdbuf();

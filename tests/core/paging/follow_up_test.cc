@@ -47,7 +47,8 @@ TEST(Repeats, APageThatStandsIsSentAgainAfterTheIntervalAndNotFortyFiveTimes) {
   ASSERT_GE(story.heard.size(), 2U);
   EXPECT_EQ(story.heard[1].after - story.heard[0].after, hours(4));
   EXPECT_TRUE(story.heard[1].alert.text.starts_with(
-      "Nobody has acknowledged this for 4 hours (fettle ack 1). a is down and out of traffic"))
+      "Nobody has acknowledged this for 4 hours (fettle ack 1). " +
+      with_two_serving("a is down and out of traffic")))
       << story.heard[1];
   EXPECT_TRUE(
       story.heard.back().alert.text.starts_with("Nobody has acknowledged this for 12 hours"))
@@ -67,7 +68,8 @@ TEST(Repeats, AllPagesOfAServiceAreRepeatedByOneMessage) {
   story.begin();
   story.live(hours(7));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], "(fettle ack 1), nor 3 more (fettle incidents). a is down"));
+  EXPECT_TRUE(says(story.heard[0], "(fettle ack 1), nor 3 more (fettle incidents). "));
+  EXPECT_TRUE(says(story.heard[0], ". a is down"));
 }
 
 TEST(Repeats, WhatWasDueWhileNobodyLedIsSentOnce) {
@@ -155,7 +157,8 @@ TEST(Escalation, ACriticalPageThatNobodyAcknowledgesIsAlsoSentToTheSecondLineOnc
   EXPECT_TRUE(story.heard[1].alert.text.starts_with(
       "Nobody has acknowledged this for 15 minutes (fettle ack "))
       << story.heard[1];
-  EXPECT_TRUE(says(story.heard[1], in_level_words("chat is down: none of 3 nodes responds.")));
+  EXPECT_TRUE(
+      says(story.heard[1], in_level_words("chat does not serve: none of 3 nodes responds.")));
 }
 
 TEST(Escalation, WhoWasToldHearsOfTheEndToo) {

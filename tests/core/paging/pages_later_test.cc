@@ -84,7 +84,8 @@ TEST(CrashLoop, OutagesThatLieDaysApartAreEachToldThoughOneNodeStaysDead) {
     story.dies("a");
     story.dies("b");
     ASSERT_FALSE(story.heard.empty()) << "day " << day;
-    EXPECT_TRUE(says(story.heard[0], in_level_words("chat is down: none of 3 nodes responds.")))
+    EXPECT_TRUE(
+        says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes responds.")))
         << PrintToString(story.heard);
     story.live(minutes(1));
     story.returns("a");

@@ -23,9 +23,11 @@ TEST(Pages, ADeadNodeThatTheOthersCarryIsAWarningIfItIsStillOutAfterTwoMinutes) 
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Warning);
   const std::string down = "a is down and out of traffic: connection refused";
-  const auto rest = by_level(" at 10.0.0.11:8000. 2 of 3 chat nodes still serve. To do: ",
-                             ". 2 of 3 chat nodes still serve. a runs at 10.0.0.11:8000. ");
-  EXPECT_TRUE(story.heard[0].alert.text.starts_with(down + in_level_words(rest))) << story.heard[0];
+  const std::string start =
+      by_level(down + " at 10.0.0.11:8000. 2 of 3 chat nodes still serve. To do: ",
+               "2 of 3 chat nodes still serve. " + down + ". ");
+  EXPECT_TRUE(story.heard[0].alert.text.starts_with(in_level_words(start))) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], " at 10.0.0.11:8000. "));
   EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "start a again; Fettle gives it"));
   EXPECT_TRUE(story.heard[0].alert.text.ends_with(". More: fettle incidents 1"));
   story.live(hours(8));
@@ -99,7 +101,7 @@ TEST(Pages, WhenNobodyAnswersThatLeavesAtOnceInPlaceOfTheNodesOwnPages) {
   ASSERT_EQ(story.heard.size(), 1U) << "no wait";
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Critical);
   EXPECT_TRUE(story.heard[0].alert.text.starts_with(
-      in_level_words("chat is down: none of 3 nodes responds.")));
+      in_level_words("chat does not serve: none of 3 nodes responds.")));
   story.live(hours(1));
   EXPECT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
 }
@@ -144,7 +146,8 @@ TEST(Pages, ThatNobodyServesIsToldWhoeverCausedIt) {
     story.live(seconds(1));
   }
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], in_level_words("chat is down: none of 3 nodes gets traffic.")));
+  EXPECT_TRUE(
+      says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes gets traffic.")));
 }
 
 TEST(Pages, UsersThatGetErrorsThoughFettleActedAreAPageThatSaysWhatStoodInTheWay) {
@@ -232,7 +235,8 @@ TEST(CrashLoop, TheThirdCrashIsOnePageThenNoneUntilTheNodeHasServedTenMinutes) {
   story.dies("a");
   story.live(seconds(5));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(story.heard[0].alert.text.starts_with("a keeps crashing: 3 times in 4 minutes"))
+  EXPECT_TRUE(story.heard[0].alert.text.starts_with(
+      with_two_serving("a keeps crashing: 3 times in 4 minutes")))
       << story.heard[0];
   for (int i = 0; i < 20; ++i) {
     story.live(seconds(30));
@@ -282,7 +286,10 @@ TEST(CrashLoop, OfAServicesOnlyNodeIsToldTwiceThenOnceMoreAndThenNotUntilItHasSe
   story.begin();
   for (int i = 0; i < 20; ++i) crashes(story, "a", seconds(20), minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], "chat keeps going down: 3 times in 2 minutes"));
+  EXPECT_TRUE(
+      says(story.heard[0], EngineStory::level < kGateRestartInPlace
+                               ? "chat keeps going down: 3 times in 2 minutes"
+                               : "and requests fail. It keeps crashing: 3 times in 2 minutes"));
   story.begin();
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);

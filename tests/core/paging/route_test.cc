@@ -39,8 +39,10 @@ TEST(GroupBy, NothingNamesEveryServiceThatIsDown) {
   ASSERT_TRUE(story.tell(command::ApplySpec{.spec = spec, .by = "ann"}).ok);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], in_level_words("chat is down: none of 3 nodes responds.")));
-  EXPECT_TRUE(says(story.heard[0], in_level_words("embed is down: none of 3 nodes responds.")));
+  EXPECT_TRUE(
+      says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes responds.")));
+  EXPECT_TRUE(
+      says(story.heard[0], in_level_words("embed does not serve: none of 3 nodes responds.")));
 }
 
 TEST(Inhibit, WithoutHostALostOneAndItsNodesHavePagesOfTheirOwn) {
@@ -61,7 +63,8 @@ TEST(Inhibit, WithoutServiceAnOutageLeavesAtOnceAndItsNodesHaveAPageOfTheirOwn) 
   ToldStory story(std::move(spec));
   for (const char* node : {"a", "b", "c"}) story.dies(node);
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], in_level_words("chat is down: none of 3 nodes responds.")));
+  EXPECT_TRUE(
+      says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes responds.")));
   EXPECT_EQ(story.heard[0].alert.incidents.size(), 1U);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);

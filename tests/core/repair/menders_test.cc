@@ -54,7 +54,8 @@ TEST(Turn, APageSaysWhoIsAtItAndIsSentOnceMoreWhenThatFails) {
       says(story.heard[0],
            by_level(" Nothing to do now: the playbook `hang` restarts a. You are paged again if "
                     "that fails. More:",
-                    " Nothing to do now: you get another alert if the repair fails. More:")));
+                    " Nothing to do now: you get another alert if the repair fails. The log on m2: "
+                    "`fettle logs a`. More:")));
   EXPECT_TRUE(says(story.heard[0], "playbook `hang`")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "To do:")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
@@ -344,10 +345,11 @@ TEST(PlaybookText, StandsOnThePageOfSeveralNodesToo) {
   for (const char* node : {"a", "b", "c"}) story.dies(node);
   story.live(hours(1));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(
-      story.heard[0],
-      in_level_words("chat is down: none of 3 nodes responds. Ask a's owner. Move the users. Ask "
-                     "b's owner. Ask c's owner.")))
+  EXPECT_TRUE(
+      says(story.heard[0],
+           in_level_words(
+               "chat does not serve: none of 3 nodes responds. Ask a's owner. Move the users. Ask "
+               "b's owner. Ask c's owner.")))
       << story.heard[0];
 }
 

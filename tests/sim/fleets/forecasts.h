@@ -1,8 +1,9 @@
-// Forecasts: reads in each alert what Fettle will do next, as an operator would, and checks that
-// against what then happens to the nodes. A later message of the same alert replaces a forecast.
+// Forecasts: reads in each alert and its title what Fettle will do next, as an operator would, and
+// checks that against what then happens to the nodes. A later message of the same alert replaces a
+// forecast. It reads nothing of Fettle's state.
 #pragma once
 
-#include <set>
+#include <map>
 
 #include "core/state/state.h"
 #include "tests/sim/fleets/node.h"
@@ -14,10 +15,12 @@ class Forecasts {
  public:
   Forecasts(Play& play, const Nodes& nodes) : play_(play), nodes_(nodes) {}
 
-  void delivered(const core::Alert& alert);
+  void delivered(const core::Alert& alert, const std::string& title);
+  /// The node's host works on an order to restart it. Its supervisor may have been quicker.
+  void repairs(const std::string& node);
   void restarts(const std::string& node);
   /// Once a second.
-  void check(const core::State& state);
+  void check();
 
  private:
   struct Forecast {
@@ -30,7 +33,7 @@ class Forecasts {
   Play& play_;
   const Nodes& nodes_;
   std::map<std::optional<IncidentId>, Forecast> forecasts_;  // by alert
-  std::set<std::string> being_restarted_;                    // at the last check()
+  std::map<std::string, core::Time> repaired_at_;            // by node
 };
 
 }  // namespace fettle::sim::fleets

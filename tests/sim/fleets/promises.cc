@@ -123,8 +123,8 @@ void Promises::restarts(const std::string& node, const std::string& reason) {
   harmed(restarted, "is restarted: " + reason);
 }
 
-void Promises::delivered(const core::Alert& alert) {
-  forecasts_.delivered(alert);
+void Promises::delivered(const core::Alert& alert, const std::string& title) {
+  forecasts_.delivered(alert, title);
   clients_.delivered(alert);
   if (alert.status == core::AlertStatus::Resolved) {
     critical_pages_.erase(alert.page);
@@ -192,7 +192,7 @@ void Promises::check(const core::State& state) {
   }
   check_told(state, open);
   clients_.check();
-  forecasts_.check(state);
+  forecasts_.check();
   check_fatal();
   seconds_.emplace_front();
   seconds_.resize(std::min(seconds_.size(), kMinute));

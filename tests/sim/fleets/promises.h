@@ -37,8 +37,9 @@ class Promises {
 
   // From the member.
   void called_down(const std::string& node, const std::string& reason);
+  void repairs(const std::string& node) { forecasts_.repairs(node); }
   void restarts(const std::string& node, const std::string& reason);
-  void delivered(const core::Alert& alert);
+  void delivered(const core::Alert& alert, const std::string& title);
   /// Once a second.
   void check(const core::State& state);
 

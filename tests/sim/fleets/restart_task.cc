@@ -45,6 +45,7 @@ RestartTask::RestartTask(Play& play, Node& node, Promises& promises, const core:
 std::optional<core::TaskResult> RestartTask::poll() {
   using Ask = core::UnitWork::Ask;
   if (play_.now() >= deadline_) return work_.late();
+  if (order_.what != core::UnitOrder::What::Check) promises_.repairs(name_);
   const core::UnitWork::Next next = work_.heard(play_.now(), node_.unit_facts());
   if (next.answer) return next.answer;
   if (next.ask == Ask::Kill) node_.kill();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "core/paging/alert_title.h"
 #include "core/repair/drift.h"
 #include "spec/parse.h"
 
@@ -262,7 +263,7 @@ void Site::deliver(const core::effect::Send& order) {
   if (alert.status == core::AlertStatus::Firing) ++play_.counts[Count::Alerts];
   play_.note("ALERT", std::string(to_string(alert.severity)) + ", " +
                           std::string(to_string(alert.status)) + ": " + alert.text);
-  promises_.delivered(alert);
+  promises_.delivered(alert, core::title_of(engine_.state(), alert));
   propose(core::command::AlertFinished{.key = order.key, .by = order.by, .attempt = order.attempt});
 }
 

@@ -83,7 +83,7 @@ async function play(scene, theCase, { figures }) {
   assert.strictEqual(state, isGood ? 'succeeded' : 'taken_back', reason);
   assert.deepStrictEqual(lost, []);
   // An outage always alerts, and with `blue_green` the new version serves alone for a moment.
-  assert.ok(pages.filter((text) => !/^chat (is down|responds again)/.test(text)).length <= (isGood ? 0 : 1), pages.join('\n'));
+  assert.ok(pages.filter((text) => !/^chat (does not serve|responds again)/.test(text)).length <= (isGood ? 0 : 1), pages.join('\n'));
   if (theCase === cases.rolling_failing) await assertFailuresAreReported(site, figures);
 }
 

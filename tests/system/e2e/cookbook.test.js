@@ -118,7 +118,7 @@ class Recipe {
 
 const BUILT_IN = 'builtin-restart';
 const STORIES = {
-  'gpu-lost': (it) => it.gpu('error', 15).then(() => it.shows('cat /srv/alerts', /gpu-lost-a is down.*GPU/)),
+  'gpu-lost': (it) => it.gpu('error', 15).then(() => it.shows('cat /srv/alerts', /gpu-lost does not serve.*GPU/)),
   'keep-loaded': (it) => it.mood('unloaded').then(() => it.logs(/ollama in \/srv\/ollama: run llama3.2/)),
   'log-line': (it) => it.mood('warning: No usable GPU found').then(() => it.restartedQuietly()),
   'memory-limit': (it) => it.mood('leaks').then(() => it.restartedQuietly()),

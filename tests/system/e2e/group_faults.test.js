@@ -82,7 +82,7 @@ test('all nodes die at once: the last one stays in service, and one page says th
       );
       const texts = receiver.deliveries.map((one) => one.text);
       assert.strictEqual(texts.length, 1, texts.join('; '));
-      assert.match(texts[0], /^chat is down: none of 2 nodes responds\./);
+      assert.match(texts[0], /^chat does not serve: none of 2 nodes responds\./);
       assert.ok(receiver.deliveries[0].at - killed < TOLD_MS, 'the page came late');
 
       await Promise.all(nodes.map((node) => node.start()));
@@ -105,7 +105,7 @@ test('all nodes hang at once: whatever comes after the first is held, and one pa
     await scene.bus.pass(QUIET_MS);
     const texts = receiver.deliveries.map((one) => one.text);
     assert.strictEqual(texts.length, 1, texts.join('; '));
-    assert.match(texts[0], /^chat is down: none of 3 nodes responds\./);
+    assert.match(texts[0], /^chat does not serve: none of 3 nodes responds\./);
     const status = await group.get('m1', '/v1/status');
     const out = status.services[0].nodes.filter((node) => node.admin !== 'in_service');
     assert.ok(out.length <= 1, 'only the first was isolated before more than half was down');

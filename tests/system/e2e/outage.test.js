@@ -22,7 +22,7 @@ describe('an outage', { concurrency: 5 }, () => {
 
       const fired = await untilAlert(site, 'a critical alert', isCritical);
       t.diagnostic(`after ${Math.round((fired.at - began) / 1000)} s: ${fired.text}`);
-      assert.match(fired.text, /^chat is down: \d+ of \d+ requests failed or stood still within a minute/);
+      assert.match(fired.text, /^chat does not serve: \d+ of \d+ requests failed or stood still within a minute/);
       assert.match(await site.fettle('status'), /service chat is down: \d+ of \d+ requests/);
       await assert.rejects(site.fettle('status', '--check'), /exit 2\nCRITICAL: down: chat/);
       await assert.rejects(site.fettle('doctor'), /exit 1\nchat is down: \d+ of \d+ requests/);

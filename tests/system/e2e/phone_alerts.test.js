@@ -92,6 +92,7 @@ story('a bridged crash is a notice, and a failed start an alert with its cause',
   fs.writeFileSync(path.join(user.home, 'broken'), 'error: invalid argument: @everyone\nto show complete usage, run with -h\n');
   crash();
   const { headers, body } = await up.until('the cause is named', () => heard.find((one) => /command line/.test(one.body)));
-  assert.deepEqual([headers.title, headers.priority], ['inference: action needed', 'urgent']);
+  assert.match(headers.title, /^inference on (?!fettle-up)\S+ is down: action needed$/);
+  assert.equal(headers.priority, 'urgent');
   assert.match(body, /To do: correct the flag.*Error: "error: invalid argument: @\u200beveryone"/);
 });

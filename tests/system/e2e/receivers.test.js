@@ -61,7 +61,7 @@ test('mails of one fault stand together, and a test says what is wrong', { timeo
     const [down] = await until(scene, 'a mail of the fault', () => of(server, /chat-a is down/));
     await site.nodes[0].start();
     const [over] = await until(scene, 'a mail of its end', () => of(server, /The fault lasted/));
-    assert.match(down.headers.subject, /^\[(warning|critical)\] chat-a is down/);
+    assert.match(down.headers.subject, /^\[(warning|critical)\] chat has lost a node: action needed/);
     assert.match(over.headers.subject, /^\[resolved\] /);
     assert.strictEqual(down.headers.to, 'anna@example.com, nobody@example.com');
     assert.strictEqual(down.headers.references, over.headers.references);
@@ -135,7 +135,7 @@ test('Alertmanager tells people once that a fault began and once that it ended',
     const [alert] = await active();
     assert.strictEqual(alert.labels.alertname, 'Fettle');
     assert.strictEqual(alert.labels.service, 'chat');
-    assert.match(alert.annotations.summary, /^chat-a is down/);
+    assert.match(alert.annotations.summary, /^\d of \d chat nodes still serves?\. chat-a is down/);
     const hours = (new Date(alert.endsAt) - Date.now()) / 3600000;
     assert.ok(hours > 24, `it would end by itself after ${hours} hours`);
     assert.deepStrictEqual(ended(), [], 'nothing ends that has not begun');

@@ -215,7 +215,7 @@ const HANG = `${process.execPath} -e "require('${SHARED}/tests/bench/downtime/de
 
 const EVENTS = {
   crash: (box) => box.survivesAndReports(CRASH, /(serves|responds) again/),
-  hang: (box) => box.survivesAndReports(HANG, /is down[^]*responds again/),
+  hang: (box) => box.survivesAndReports(HANG, /does not serve[^]*responds again/),
   async reboot(box) {
     await box.reboot();
     await box.untilServed();

@@ -23,6 +23,8 @@ class JobQueue {
   }
 
   [[nodiscard]] bool has_jobs(Time now) const { return jobs_ > 0 && now - read_at_ < kLastsFor; }
+  /// By the newest reading.
+  [[nodiscard]] double jobs() const { return jobs_; }
   /// When it was last empty, or a job was taken.
   [[nodiscard]] Time moved_at() const { return moved_at_; }
   /// For how long it is known to have neither moved nor completed a job.

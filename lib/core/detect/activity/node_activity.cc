@@ -34,7 +34,7 @@ void NodeActivity::watch(const Watch& watch) {
 void NodeActivity::probed(const Question& question, const Sample& sample, Outcome seen) {
   if (const auto queue = queues_.find(sample.probe); queue != queues_.end()) {
     if (const auto jobs = reading_in<double>(sample.readings, queue->second.c_str()))
-      life_.queue.take(*jobs, sample.at, last().work);
+      take_queue(*jobs, sample.at);
   }
   canary_has_passed_ |= is_canary(question) && seen == Outcome::Pass;
   const bool serves =
@@ -58,6 +58,7 @@ ActivityNeeds NodeActivity::read(Sample& sample) {
     if (is_death(sample.outcome)) record_->activity.prepares = false;
     return {};
   }
+  queued_jobs_ = life_.queue.has_jobs(sample.at) ? life_.queue.jobs() : 0;
   follow_progress(last());
   follow_wait(Duration{0});  // other probes may have news since the last sample
   decide();
@@ -87,7 +88,18 @@ void NodeActivity::begin_life(std::uint64_t id) {
   constexpr int kDoublingsMax = 3;
   if (life_.id != 0 && life_.hung_while_busy) doublings_ = std::min(doublings_ + 1, kDoublingsMax);
   life_ = {.id = id};
+  jobs_before_start_ = std::max(jobs_before_start_, std::exchange(queued_jobs_, 0));
   record_->probes.health = {};
+}
+
+/// A queue that is no shorter after a start may be kept on disk.
+void NodeActivity::take_queue(double jobs, Time at) {
+  constexpr double kJobsMax = 1e9;
+  life_.queue.take(jobs, at, last().work);
+  const double before = std::exchange(jobs_before_start_, 0);
+  if (before < 1 || jobs >= before) return;
+  record_->activity.dropped_jobs = static_cast<std::uint64_t>(std::min(before, kJobsMax));
+  record_->activity.dropped_at = at;
 }
 
 void NodeActivity::take(ProcessSample sample) {

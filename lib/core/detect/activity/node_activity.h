@@ -113,6 +113,7 @@ class NodeActivity {
 
   // Following the samples.
   void begin_life(std::uint64_t id);
+  void take_queue(double jobs, Time at);
   void take(ProcessSample sample);
   void add_users_work(ProcessSample& sample);
   void take_usage(const ProcessSample& sample);
@@ -180,6 +181,8 @@ class NodeActivity {
   bool seen_busy_ = false;
   bool owns_port_ = false;
   bool canary_has_passed_ = false;
+  double queued_jobs_ = 0;        // when the present process was last seen to run
+  double jobs_before_start_ = 0;  // the same of the one before, until the queue is read again
   IdleFloor floor_;
   LastingErrors errors_;
   std::map<ActivitySign, Time> gpu_doubts_;  // when each sign that lengthens a limit was last seen

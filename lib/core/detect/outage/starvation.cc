@@ -78,8 +78,10 @@ std::string Starvation::advice(const ServiceRecord& service, Time now) {
   if (oldest.age < RequestLedger::kSpread || (writes && !list.oldest_moves && !oldest.client_paced))
     return "";
   const std::string client = oldest.client.empty() ? "" : " from " + oldest.client;
+  // A server that writes nothing may not notice that its client has gone, and compute on.
+  const std::string verb = writes ? "end it with" : "wait for it. Its work is lost if you run";
   const std::string command = is_safe_to_paste(oldest.request)
-                                  ? "end it with `fettle requests " + oldest.request + " --end`"
+                                  ? verb + " `fettle requests " + oldest.request + " --end`"
                                   : "see `fettle requests --result running`";
   return "They wait behind a request" + client + " that has " + (writes ? "written" : "run") +
          " for " + std::to_string(oldest.age / std::chrono::seconds(1)) + " s at " + oldest.server +

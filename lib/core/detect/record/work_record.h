@@ -38,6 +38,8 @@ struct ProcessActivity {
   bool may_be_proxy = false;  // so their idleness says little
   /// Jobs wait in the node's queue while it rests. It lasts until a process serves again.
   bool queue_stalls = false;
+  std::uint64_t dropped_jobs = 0;  // of that queue, by the newest restart that dropped any
+  Time dropped_at;                 // when that was found
 };
 
 /// The requests at one node that have come through this host's load balancer.

@@ -8,6 +8,7 @@
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/observed.h"
+#include "core/health/outage_reports.h"
 #include "core/health/part_reports.h"
 #include "core/health/planned_stops.h"
 #include "core/health/standing.h"
@@ -313,10 +314,10 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     for (const Run& run : open_runs(state)) {
       if (run.service == node.service) at = std::max(at, deadline_of(state, run));
     }
-    return {
-        What::Wait, at,
-        "Several nodes failed together, so Fettle repairs one at a time. Its turn may come at " +
-            time_of(state, at) + ". Check what they share."};
+    return {What::Wait, at,
+            "Several nodes failed together, so Fettle repairs one at a time. The present repair "
+            "ends by " +
+                time_of(state, at) + ". Check what they share."};
   }
   if (hold.until == kNever) {
     return none("Its repair is held back with no end in sight: " + clause(hold.reason) + ".",
@@ -374,6 +375,25 @@ NextAct of_planned_stop(const State& state, const NodeState& node) {
           stop.starting ? "start_period" : ""};
 }
 
+/// Users already suffer, and the node's host will confirm a hang when its limit is over. That limit
+/// began before the host's newest opinion.
+NextAct of_idle_work(const State& state, const ServiceSpec& service, const std::string& name) {
+  constexpr Duration kConfirmedWithin = std::chrono::seconds(10);
+  const NodeState& node = state.nodes.at(name);
+  const ActivityReport activity = activity_of(state, node);
+  const bool rests = activity.is == Activity::Idle || activity.is == Activity::Stopped;
+  if (!rests || !activity.limit || reported_outage(state, service.name).empty()) return {};
+  const auto opinion = node.opinions.find(spec_of(state, name)->host);
+  if (opinion == node.opinions.end() || !node.proven || service.observes ||
+      !can_restart(state, name) || freeze_hold(state, service.name))
+    return {};
+  const Time at = opinion->second.at + activity.limit->length + kConfirmedWithin;
+  if (at <= state.now) return {};
+  return {What::Wait, at,
+          "Fettle restarts it by " + time_of(state, at) + ", unless it makes progress.",
+          std::string(row_of(activity.limit->row).key), true};
+}
+
 NextAct of_fault(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   if (const std::string why = why_host_leaves_alone(state, name); !why.empty())
@@ -397,9 +417,7 @@ NextAct of_fault(const State& state, const ServiceSpec& service, const std::stri
         "Its new version may be the cause, so Fettle leaves it to the rollout. See `fettle "
         "rollout`.");
   if (!down && service.restart_slow && is_slowness(node.cause)) {
-    return none(
-        "It gets traffic again once it is healthy. If it stays five times slower than usual, it "
-        "gets one planned restart.");
+    return none("It gets traffic again once it is healthy. No restart is due yet.");
   }
   if (!down)
     return none("Fettle restarts no degraded node. It gets traffic again once it is healthy.");
@@ -435,7 +453,9 @@ NextAct next_act(const State& state, const std::string& name) {
   if (node.stop) return next::of_operator_stop(state, name);
   if (is_planned_stop(node))
     return next::with_usual_start(state, node, next::of_planned_stop(state, node));
-  if (service == nullptr || !node.incident || kept_out_by_person(node)) return {};
+  if (service == nullptr || kept_out_by_person(node)) return {};
+  if (!node.incident)
+    return is_bad(node.verdict) ? NextAct{} : next::of_idle_work(state, *service, name);
   if (is_bad(node.verdict) && node.cause == Outcome::Asleep) return {};
   const Incident& incident = state.incidents.at(*node.incident);
   if (const Run* asks = asking_run(state, incident)) return next::of_run(state, *asks);

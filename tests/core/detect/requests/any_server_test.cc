@@ -70,6 +70,21 @@ TEST(FailingWork, FiveDifferentRequestsEarnARestart) {
             "five different requests in a row have failed (status 500 at `POST /predict`)");
 }
 
+TEST(DroppedJobs, AreThoseOfAQueueThatIsShorterAfterAStart) {
+  const auto dropped = [](double after) {
+    Server server;
+    server.has_jobs(9);
+    server.run(1, kIdle);
+    ++server.life;
+    server.run(1, kIdle);
+    server.has_jobs(after);
+    return server.record.activity.dropped_jobs;
+  };
+  EXPECT_EQ(dropped(0), 9U);
+  EXPECT_EQ(dropped(2), 9U) << "new jobs have come already";
+  EXPECT_EQ(dropped(9), 0U) << "the server keeps its queue";
+}
+
 TEST(FailingWork, BadInputEarnsNone) {
   Server server;
   for (int round = 0; round < 20; ++round) EXPECT_EQ(server.fails({1, 1, 2}), Outcome::Pass);

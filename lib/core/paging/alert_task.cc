@@ -1,0 +1,81 @@
+#include "core/paging/alert_task.h"
+
+#include <algorithm>
+
+#include "core/health/host_reports.h"
+#include "core/health/outage_reports.h"
+#include "core/health/outages.h"
+#include "core/paging/cause_text.h"
+#include "core/repair/menders.h"
+#include "core/repair/next/next_act.h"
+#include "core/state/in_place.h"
+
+namespace fettle::core {
+namespace {
+
+/// A restart that a freeze or a limit holds back for longer is not due.
+constexpr Duration kRestartDueWithin = std::chrono::minutes(15);
+
+bool outlasts_restarts(const State& state, const Incident& incident) {
+  return diagnosis_of(state, incident).needs_operator() ||
+         needs_more_than_restart(state.nodes.at(incident.node)) ||
+         mender_of(state, incident) == Mender::Both;
+}
+
+AlertTask task_for_node(const State& state, const Incident& incident) {
+  using What = NextAct::What;
+  const NodeState& node = state.nodes.at(incident.node);
+  const NextAct next = next_act(state, incident.node);
+  if (next.what == What::Operator) return AlertTask::Needed;
+  if (next.what == What::Return) return AlertTask::Repairing;
+  if (outlasts_restarts(state, incident)) return AlertTask::Needed;
+  if (next.what == What::Nothing) return AlertTask::None;
+  // An overload, or one long request, has only made it look stalled.
+  if (is_slowness(incident.cause) && node.verdict != Verdict::Down &&
+      !reported_outage_advice(state, incident.service).empty())
+    return AlertTask::Needed;
+  const bool is_due = next.at <= state.now + kRestartDueWithin &&
+                      (next.what == What::Repair || waits_for_calm(state, incident));
+  const bool is_stall = next.what == What::Wait && next.restarts;
+  return is_due || is_stall || mender_of(state, incident) == Mender::Fettle ? AlertTask::Repairing
+                                                                            : AlertTask::Needed;
+}
+
+/// The probes of all nodes pass, or planned work has stopped them.
+AlertTask task_for_outage(const State& state, const Incident& outage) {
+  if (outage.resolved_at || outage.verdict != Verdict::Down) return AlertTask::None;
+  if (outage.diagnosis.needs_operator()) return AlertTask::Needed;
+  const std::string& service = outage.service;
+  const bool is_planned =
+      is_gap_planned(state, service) && state.now < planned_gap_ends(state, service);
+  return is_planned || node_due_for_restart(state, service) != nullptr ? AlertTask::Repairing
+                                                                       : AlertTask::Needed;
+}
+
+}  // namespace
+
+const NodeSpec* node_due_for_restart(const State& state, const std::string& service) {
+  const ServiceSpec* spec = find_service(state.spec, service);
+  if (spec == nullptr) return nullptr;
+  const auto found = std::ranges::find_if(spec->nodes, [&](const NodeSpec& node) {
+    return !state.nodes.at(node.name).incident && next_act(state, node.name).restarts;
+  });
+  return found == spec->nodes.end() ? nullptr : &*found;
+}
+
+AlertTask task_of(const State& state, const AlertSubject& subject) {
+  AlertTask task = AlertTask::Repairing;
+  for (const Incident* one : subject.nodes) task = std::max(task, task_for_node(state, *one));
+  for (const Incident* outage : subject.outages) {
+    if (std::ranges::count(subject.nodes, outage->service, &Incident::service) == 0)
+      task = std::max(task, task_for_outage(state, *outage));
+  }
+  for (const Incident* one : subject.troubles)
+    task =
+        std::max(task, one->severity == Severity::Critical ? AlertTask::Needed : AlertTask::None);
+  const bool is_empty =
+      subject.nodes.empty() && subject.outages.empty() && subject.troubles.empty();
+  return is_empty ? AlertTask::None : task;
+}
+
+}  // namespace fettle::core
