@@ -211,6 +211,9 @@ void NodeActivity::add_hang(Sample& sample) const {
     sample.measurement = {Measurement::Of::Pause, seconds_in(waited), std::nullopt,
                           seconds_in(report.limit.value_or(AppliedLimit{}).length)};
   }
+  // The fault began with the signal. Without a gateway, no waiting request shows until later.
+  if (at_rest && is_stopped() && life_.wait.since < last().at)
+    sample.readings[kWaited] = whole_seconds_of(last().at - life_.wait.since);
   if (life_.hang == Hang::None) {
     sample.outcome = Outcome::Warned;
     sample.detail += ". If no job takes so long, set `hang_after`, and Fettle restarts it then";

@@ -194,6 +194,14 @@ TEST(StoppedNode, NoGpuOrNeighbourStretchesItsLimit) {
   }
 }
 
+TEST(StoppedNode, ItsFaultBeginsWithTheSignalThoughNoRequestIsSeen) {
+  Engine engine;
+  engine.now.stopped_cpu = seconds(1);
+  engine.run(30);
+  ASSERT_TRUE(engine.is_hung());
+  EXPECT_GE(engine.reading<Duration>(kWaited), seconds(28));
+}
+
 TEST(StoppedNode, AStoppedHelperBesideAnEngineThatGoesOnIsNone) {
   Engine engine;
   engine.now.stopped_cpu = seconds(1);
