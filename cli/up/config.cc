@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "cli/setup/model_list.h"
 #include "cli/setup/services.h"
-#include "cli/up/own_alerts.h"
 #include "cli/up/sentences.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/unit_name.h"
@@ -142,8 +141,8 @@ std::string comments_of(const std::vector<Service>& services, const Settings& se
     if (!line.empty()) text += "# " + label + ": " + setup::ascii(line) + "\n";
   };
   add("name", settings.paths.name);
-  add("host", short_host_of(settings));
-  if (settings.container) add("cli", cli_in_alerts(settings));
+  add("host", settings.host);
+  if (settings.container) add("cli", settings.cli_in_alerts());
   if (!services.empty()) add("note", summary(settings, services.front().servers.front()));
   for (const auto& [topic, warning] : settings.warnings) add("warning", warning);
   return text;
@@ -209,6 +208,12 @@ bool Settings::alerts() const { return !receiver_url.empty() || file_has_key(*th
 
 spec::Engines Settings::engines() const {
   return file ? spec::engines_with(*file) : spec::builtin_engines();
+}
+
+std::string Settings::cli_in_alerts() const {
+  if (!container) return cli();
+  return "docker compose -p " + container->project + " exec " + container->service + " " +
+         setup::kProgramInContainer;
 }
 
 std::string Settings::cluster() const {

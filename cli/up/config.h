@@ -44,6 +44,7 @@ struct Settings {
   std::map<std::string, std::string> warnings;  // for `status`, by topic; an empty one is none
   std::optional<setup::ContainerSettings> container;  // with --entrypoint
   std::vector<std::string> container_gpus;            // the devices that it could use at its start
+  std::string host;  // without its domain; in a container, that of the container's host
 
   [[nodiscard]] std::string service() const {
     return paths.name.empty() ? kEngineService : paths.name;
@@ -56,6 +57,8 @@ struct Settings {
     if (container) return container->cli;
     return paths.name.empty() ? "fettle" : "fettle --name " + paths.name;
   }
+  /// The same for the reader of an alert, who may be in any folder.
+  [[nodiscard]] std::string cli_in_alerts() const;
   /// Equal for two runs of the same command.
   [[nodiscard]] std::string digest() const;
   /// All that the spec may name.

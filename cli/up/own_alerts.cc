@@ -48,9 +48,9 @@ alerts::Delivery delivery_for(const Settings& settings, const OwnAlert& alert,
     std::tie(out.severity, state) = std::pair(Info, ": resolved");
     out.status = core::AlertStatus::Resolved;
   }
-  out.title = out.service + " on " + short_host_of(settings) + state;
+  out.title = out.service + " on " + setup::ascii(settings.host) + state;
   // Some receivers show no title.
-  out.text = out.service + " on " + short_host_of(settings) + ": " + alert.text;
+  out.text = out.service + " on " + setup::ascii(settings.host) + ": " + alert.text;
   out.key = out.cluster + "/up-" + id + "/" + std::string(to_string(out.status)) + "/" +
             std::to_string(now.ms);
   using Json = nlohmann::ordered_json;
@@ -93,17 +93,6 @@ Result<std::string> deliver(const Settings& settings, const alerts::Delivery& de
 }
 
 }  // namespace
-
-std::string short_host_of(const Settings& settings) {
-  const std::string host = settings.container ? settings.container->host : io::host_name();
-  return setup::ascii(host.substr(0, host.find('.')));
-}
-
-std::string cli_in_alerts(const Settings& settings) {
-  if (!settings.container) return settings.cli();
-  return "docker compose -p " + settings.container->project + " exec " +
-         settings.container->service + " " + setup::kProgramInContainer;
-}
 
 Result<std::string> send_own_alert(const Settings& settings, const OwnAlert& alert) {
   constexpr std::size_t kFileBytesMax = 4096, kUpdatesMax = 4;

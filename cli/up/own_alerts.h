@@ -24,11 +24,6 @@ struct OwnAlert {
   std::string text;
 };
 
-/// The host as alerts name it, also in a container.
-std::string short_host_of(const Settings& settings);
-/// Settings::cli() for a reader who may be in any folder.
-std::string cli_in_alerts(const Settings& settings);
-
 /// Sends nothing without a receiver, or if that knows already. It blocks for one try at each
 /// receiver. Returns the name of the one that took it, or an empty text.
 Result<std::string> send_own_alert(const Settings& settings, const OwnAlert& alert);

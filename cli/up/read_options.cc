@@ -86,9 +86,8 @@ Status read_servers(const Options& options, Settings& settings) {
     FETTLE_TRY(settings.urls, setup::resolve_servers(settings.urls, settings.listen));
     return {};
   }
-  const std::string host = settings.container ? settings.container->host : io::host_name();
-  settings.engine_node = setup::name_from((options.name.empty() ? "engine" : options.name) + "-" +
-                                          host.substr(0, host.find('.')));
+  settings.engine_node =
+      setup::name_from((options.name.empty() ? "engine" : options.name) + "-" + settings.host);
   for (const spec::ServerUrl& url : settings.urls) {
     if (settings.urls.size() > 1 || url.address.port == 0) {
       return fail(Code::Invalid, "A command takes at most one URL, with the engine's port.");
@@ -126,6 +125,8 @@ Result<Settings> settings_of(const Options& options,
                     .folder = options.folder,
                     .has_gateway = !options.no_gateway,
                     .container = container};
+  const std::string host = container ? container->host : io::host_name();
+  settings.host = host.substr(0, host.find('.'));
   if (!options.name.empty()) {
     FETTLE_TRY(settings.paths, paths_of_name(options.name));
     settings.is_unit = io::text_of_process(getpid(), "cgroup").contains(unit_of_name(options.name));

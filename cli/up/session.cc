@@ -56,7 +56,7 @@ class Session {
       alerts_.add({OwnAlert::About::Notice, "killed",
                    "`fettle up` starts again after an end that nobody ordered, such as a kill or a "
                    "loss of power. More: " +
-                       cli_in_alerts(settings_) + " slo"});
+                       settings_.cli_in_alerts() + " slo"});
     }
     if (settings_.command.empty()) {
       waiting_ = named_servers(settings_.urls);
