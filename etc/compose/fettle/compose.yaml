@@ -32,6 +32,8 @@ services:
     depends_on: [gateway]
     pid: host # a hang shows in the activity of an engine's processes
     stop_grace_period: 20s
+    environment:
+      FETTLE_ALERT_CLI: docker compose -p fettle exec fettled fettle # how alerts write commands
     volumes:
       - ./config:/etc/fettle:ro
       - data:/var/lib/fettle

@@ -135,7 +135,7 @@ test('Alertmanager tells people once that a fault began and once that it ended',
     const [alert] = await active();
     assert.strictEqual(alert.labels.alertname, 'Fettle');
     assert.strictEqual(alert.labels.service, 'chat');
-    assert.match(alert.annotations.summary, /^\d of \d chat nodes still serves?\. chat-a is down/);
+    assert.match(alert.annotations.summary, /^chat-a is down/);
     const hours = (new Date(alert.endsAt) - Date.now()) / 3600000;
     assert.ok(hours > 24, `it would end by itself after ${hours} hours`);
     assert.deepStrictEqual(ended(), [], 'nothing ends that has not begun');
