@@ -8,7 +8,6 @@
 
 #include "actions/log_errors.h"
 #include "base/text.h"
-#include "core/detect/process_exit.h"
 #include "core/model/error_text.h"
 #include "core/model/known_errors.h"
 #include "core/model/line_pattern.h"

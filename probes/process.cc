@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/host_readings.h"
+#include "core/detect/memory_kills.h"
 #include "core/model/container_name.h"
 #include "io/host/engine_flags.h"
 #include "io/loop/blocking_call.h"

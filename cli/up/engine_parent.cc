@@ -25,6 +25,7 @@
 #include "cli/up/leftovers.h"
 #include "cli/up/shared_state.h"
 #include "cli/up/user_unit.h"
+#include "core/detect/memory_kills.h"
 #include "core/paging/cause_text.h"
 #include "io/host/engine_link.h"
 #include "io/host/memory_counts.h"

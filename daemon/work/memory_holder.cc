@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/detect/memory_kills.h"
 #include "core/model/known_errors.h"
 #include "io/host/memory_counts.h"
 #include "io/host/proc_files.h"

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "core/detect/activity/start_time.h"
+#include "core/detect/memory_kills.h"
 #include "core/detect/process_exit.h"
 #include "core/detect/stop_judge.h"
 #include "core/model/model.h"

@@ -13,13 +13,6 @@
 
 namespace fettle::core {
 
-/// Nothing: that counter cannot be read.
-struct MemoryCounts {
-  std::optional<std::uint64_t> host_kills{};
-  std::optional<std::uint64_t> own_kills{};  // in a control group that has only the unit
-  std::uint64_t limit = 0;                   // of that group, in bytes; 0: it has none
-};
-
 class MemoryKills {
  public:
   /// About once a second. `workers`: the anonymous bytes of each process but the main one.
@@ -46,12 +39,6 @@ class MemoryKills {
   Time worker_killed_at_;
 };
 
-struct MemoryHolder {
-  std::string name;
-  int pid = 0;
-  std::uint64_t bytes = 0;
-  std::uint64_t of = 0;  // bytes; 0: not known
-};
 /// "`python3` (pid 4121) holds 9 of 24 GiB", without a full stop. Empty: it holds too little to
 /// explain a lack.
 std::string holder_in_words(const MemoryHolder& holder);

@@ -14,9 +14,6 @@
 
 namespace fettle::core {
 
-/// `its process was killed by signal 9 (SIGKILL)`.
-std::string to_string(const ExitCause& cause);
-
 /// A main process that was seen alive, and has no successor yet.
 struct EndedProcess {
   int pid = 0;

@@ -27,13 +27,13 @@ struct Diagnosis {
   std::string advice;  // sentences
 
   // kGateDiagnosis. None of these holds a user's text, and each is empty if it is not known.
-  std::string kind{};         // of `cause`, for programs: `gpu_memory`
-  std::string type{};         // of the exception in `line`: `torch.OutOfMemoryError`
-  std::string probe_error{};  // what a probe got, if `line` is from elsewhere
-  std::string ending{};       // a clause: `its process exited with code 1`
-  std::string holder{};       // a sentence on who holds the memory that is lacking
+  std::string kind;         // of `cause`, for programs: `gpu_memory`
+  std::string type;         // of the exception in `line`: `torch.OutOfMemoryError`
+  std::string probe_error;  // what a probe got, if `line` is from elsewhere
+  std::string ending;       // a clause: `its process exited with code 1`
+  std::string holder;       // a sentence on who holds the memory that is lacking
   /// A clause that follows "Since its last good start,": `the image has changed`.
-  std::string changes{};
+  std::string changes;
   bool is_lasting = false;  // `cause` outlasts a restart
   /// In an opinion only: the member has not finished a search for the node's present or next fault.
   bool is_pending = false;

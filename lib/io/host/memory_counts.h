@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/detect/memory_kills.h"
+#include "core/model/process_ends.h"
 
 namespace fettle::io {
 
