@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <utility>
 
 #include "api/views/summary.h"
@@ -38,7 +37,7 @@ void add_outlook(const std::string& text, NodeSummary& summary) {
   if (at == text.size()) return;
   std::string request = text.substr(at + 2);
   constexpr std::string_view kLabel = "To do: ";
-  if (request.starts_with(kLabel)) request = clause_as_sentence(request.substr(kLabel.size()));
+  if (request.starts_with(kLabel)) request = core::as_statement(request.substr(kLabel.size()));
   add_sentence(summary.to_do, request);
 }
 
@@ -64,7 +63,7 @@ std::string plain_reason(std::string reason, const core::NodeSpec& spec) {
   constexpr std::array kVerbs{"responds", "gives ", "serves ", "takes ",   "writes ",
                               "is ",      "has ",   "does ",   "computes "};
   const auto begins = [&](const char* verb) { return reason.starts_with(verb); };
-  return clause_as_sentence(std::ranges::any_of(kVerbs, begins) ? "it " + reason : reason);
+  return core::as_statement(std::ranges::any_of(kVerbs, begins) ? "it " + reason : reason);
 }
 
 class NodeReader {
@@ -115,7 +114,7 @@ class NodeReader {
 
   [[nodiscard]] NodeSummary maintained(const core::PlannedWork& work) const {
     NodeSummary summary{Condition::Paused, "is paused for maintenance",
-                        clause_as_sentence(work.reason),
+                        core::as_statement(work.reason),
                         "No automatic restart and no alert during maintenance."};
     if (service_.traffic.kind.empty()) {
       summary.is = "is in maintenance";
@@ -169,7 +168,7 @@ class NodeReader {
     if (node_.reason.empty() || node_.reason == core::kNoViewYet) {
       return {Condition::Unknown, "has not been checked yet", "", "Waiting for the first check."};
     }
-    return {Condition::Unknown, "cannot be checked", clause_as_sentence(node_.reason),
+    return {Condition::Unknown, "cannot be checked", core::as_statement(node_.reason),
             "Fettle checks it again once it can.", "Check its host."};
   }
 
@@ -192,7 +191,7 @@ class NodeReader {
       return {Condition::Healthy, "is healthy, and stands by", "", protection()};
     if (core::is_diverted(state_, name_)) {
       return {Condition::Impaired, "gets no new requests for now",
-              clause_as_sentence(std::string(in_plain_words(state_.diversions.at(name_).cause))),
+              core::as_statement(std::string(in_plain_words(state_.diversions.at(name_).cause))),
               "It gets requests again once it works."};
     }
     if (node_.admin != core::Admin::InService)
@@ -304,14 +303,6 @@ class NodeReader {
 
 }  // namespace
 
-std::string clause_as_sentence(std::string clause) {
-  // The case of a name such as `gpu1` or `chat-a` matters.
-  const std::size_t end = clause.find_first_not_of("abcdefghijklmnopqrstuvwxyz'");
-  if (!clause.empty() && (end == std::string::npos || clause[end] == ' '))
-    clause.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(clause.front())));
-  return core::as_sentence(std::move(clause));
-}
-
 void add_sentence(std::string& text, const std::string& sentence) {
   if (sentence.empty() || text.contains(sentence)) return;
   text = text.empty() ? sentence : core::as_sentence(text) + " " + sentence;
@@ -321,7 +312,7 @@ void add_diagnosis(const core::State& state, const core::Incident& incident, Nod
   const std::string text = core::cause_text(state, incident);
   core::Diagnosis found = core::diagnosis_of(state, incident);
   if (text != core::cause_text(found)) return add_sentence(summary.cause, text);
-  add_sentence(summary.to_do, clause_as_sentence(std::exchange(found.advice, "")));
+  add_sentence(summary.to_do, core::as_statement(std::exchange(found.advice, "")));
   const bool is_withheld = !found.may_be_quoted() && !std::exchange(found.line, "").empty();
   add_sentence(summary.cause, core::cause_text(found));
   if (is_withheld) {

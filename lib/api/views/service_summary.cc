@@ -194,7 +194,7 @@ class ServiceReader {
     if (shown.empty()) {
       about.condition = Condition::Impaired;
       about.is = "has not shown yet that it serves again";
-      all.users = clause_as_sentence(state_.incidents.at(id->second).reason);
+      all.users = core::as_statement(state_.incidents.at(id->second).reason);
       return;
     }
     about.condition = Condition::Down;

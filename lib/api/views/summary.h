@@ -30,8 +30,6 @@ nlohmann::ordered_json service_summary_view(const core::State& state,
 /// An only node has that of its service.
 nlohmann::ordered_json node_summary_view(const core::State& state, const std::string& name);
 
-/// With a capital and a full stop.
-std::string clause_as_sentence(std::string clause);
 /// Puts the incident's diagnosis into `cause`, and its advice into `to_do`.
 void add_diagnosis(const core::State& state, const core::Incident& incident, NodeSummary& summary);
 /// Appends a sentence.
