@@ -322,12 +322,17 @@ TEST(Situation, Maintenance) {
 
 TEST(Situation, RequestsFailWhileItsHealthIsGreen) {
   Site site(one_unit());
+  const auto finds = [&](const Diagnosis& found) {
+    site.finds(kOnly,
+               {.question = {FaultClass::Reachability},
+                .grade = Verdict::Healthy,
+                .outcome = Outcome::Pass},
+               found);
+  };
+  finds({.is_pending = true});  // as a host reports while it has no fault to explain
   site.reports(outage_key("chat"), "24 of 24 requests failed or stood still within a minute");
-  site.finds(
-      kOnly,
-      {.question = {FaultClass::Reachability}, .grade = Verdict::Healthy, .outcome = Outcome::Pass},
-      diagnose_error(Diagnosis::Source::ServingLog,
-                     "jinja2.exceptions.TemplateSyntaxError: unexpected '}'", {}));
+  finds(diagnose_error(Diagnosis::Source::ServingLog,
+                       "jinja2.exceptions.TemplateSyntaxError: unexpected '}'", {}));
   site.waits(seconds(15));
   record("requests_fail", site);
 }
