@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "core/health/history.h"
 #include "core/health/standing.h"
 #include "core/repair/run_history.h"
 #include "core/repair/run_steps.h"
