@@ -49,7 +49,7 @@ Spec one_unit(const std::string& traffic = kGateway) {
 }
 
 cli::up::Settings up_settings() {
-  return {.paths = {.folder = "/home/anna/.local/state/fettle/chat", .name = "chat"},
+  return {.paths = {.folder = "/srv/state/fettle/chat", .name = "chat"},
           .listen = {"127.0.0.1", 8080},
           .web_ui = {"127.0.0.1", 7710},
           .command = {"vllm", "serve", "Qwen/Qwen3-32B"},
