@@ -112,7 +112,7 @@ core::Diagnosis error_in_log(const std::vector<std::string>& lines, bool is_star
   using namespace error_line;
   const auto source = is_start && !shows_serving(lines) ? Diagnosis::Source::StartLog
                                                         : Diagnosis::Source::ServingLog;
-  LogErrors log = errors_in_log(lines, source, own);
+  LogErrors log = errors_in_log(lines, source, own, ending.none_served);
   Diagnosis found = deciding_error(
       ending.exit ? errors_before(*ending.exit, std::move(log)) : log.errors, source, own);
   if (ending.was_stopped && (found.kind == core::kKilledKind || found.kind == kWorkerKind))

@@ -19,6 +19,8 @@ struct LogEnding {
   std::optional<core::ExitCause> exit{};  // of the main process, if it has ended by itself
   bool lost_worker_to_memory = false;
   bool was_stopped = false;  // a process was ended on an order, so no kill is a cause
+  /// The log begins at the last good response. So a later status 200 only began a stream that hung.
+  bool none_served = false;
 };
 
 /// `lines`: the oldest first. The source is StartLog if `is_start`, unless the log shows that the

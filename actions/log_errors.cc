@@ -86,7 +86,8 @@ bool is_exception(std::string_view text, bool ends_traceback) {
 /// Reads a log from its oldest line on.
 class Reader {
  public:
-  Reader(core::Diagnosis::Source source, const core::Texts& own) : source_(source), own_(own) {}
+  Reader(core::Diagnosis::Source source, const core::Texts& own, bool none_served)
+      : source_(source), own_(own), none_served_(none_served) {}
 
   void take(const LogLine& line) {
     const std::size_t indent = std::min(line.text.find_first_not_of(" \t"), line.text.size());
@@ -149,6 +150,7 @@ class Reader {
     echo_.reset();
     const bool is_served = line_matches(kServed, line) && !line_matches("/show|tokenize", line);
     if (!is_served && !line_matches(kRejected, line)) return;
+    if (found_.are_fatal && none_served_) return;
     if (!found_.are_fatal || (is_served && ++served_ >= kServedAfterFatal)) forget();
   }
 
@@ -265,6 +267,7 @@ class Reader {
 
   core::Diagnosis::Source source_;
   const core::Texts& own_;
+  bool none_served_;
   LogErrors found_;
   std::size_t ordinary_ = 0;          // lines since the last error
   std::size_t served_ = 0;            // requests since then
@@ -280,8 +283,8 @@ class Reader {
 }  // namespace log_errors
 
 LogErrors errors_in_log(const std::vector<std::string>& lines, core::Diagnosis::Source source,
-                        const core::Texts& own) {
-  log_errors::Reader reader(source, own);
+                        const core::Texts& own, bool none_served) {
+  log_errors::Reader reader(source, own, none_served);
   for (const std::string& raw : lines) {
     for (const LogLine& line : parse_log_line(raw)) reader.take(line);
   }

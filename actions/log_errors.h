@@ -39,9 +39,9 @@ struct LogErrors {
   std::optional<LoggedError> after_echo;
 };
 
-/// `lines`: the oldest first. `own`: the service's `errors`.
+/// `lines`: the oldest first. `own`: the service's `errors`. `none_served`: LogEnding's.
 LogErrors errors_in_log(const std::vector<std::string>& lines, core::Diagnosis::Source source,
-                        const core::Texts& own);
+                        const core::Texts& own, bool none_served);
 
 /// The process has listened or got a request, so its log may hold a user's text.
 bool shows_serving(const std::vector<std::string>& lines);

@@ -82,7 +82,7 @@ void add_changes(const Service& service, const std::string& own_host, Plan& plan
         std::ranges::any_of(service.nodes, is_of_compose)) {
       changes.push_back(
           {"No container reaches that address, so a front end in Compose would bypass Fettle. To "
-           "keep every client's address, run this in the project's folder instead:",
+           "keep every client's address, decline this setup, and run this in the project's folder:",
            {"fettle setup --in-place --receiver URL && docker compose up -d"}});
     }
     return;

@@ -264,6 +264,8 @@ actions::LogEnding CauseWatcher::ending_between(const Node& node, actions::LogTa
   actions::LogEnding ending{.lost_worker_to_memory = is_within(node.ends.worker_killed_at),
                             .was_stopped = node.search->was_stopped};
   if (is_within(node.ends.main_at)) ending.exit = node.ends.main;
+  const core::Time good_at = good_response_at(node);
+  ending.none_served = good_at.ns != 0 && good_at <= node.search->began;
   return ending;
 }
 

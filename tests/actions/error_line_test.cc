@@ -93,6 +93,13 @@ std::string named(const Lines& log, std::optional<core::ExitCause> exit = std::n
   return found.kind + "/" + found.type;
 }
 
+TEST(ErrorLine, OfADeadThreadOutlastsStreamsThatOnlyBegin) {
+  Lines log{"Exception in thread Thread-3 (read):", kTraceback, kFrame, "AssertionError: no item"};
+  log.insert(log.end(), 5, kServed);
+  EXPECT_EQ(error_in_log(log, false, {}, {.none_served = true}).type, "AssertionError");
+  EXPECT_EQ(named(log), "/") << "for all that is known, these requests were served";
+}
+
 TEST(ErrorLine, OfEachPublicFailureIsNamedAndNoneWrongly) {
   int files = 0;
   for (const auto& entry : std::filesystem::directory_iterator("tests/actions/data/failures")) {

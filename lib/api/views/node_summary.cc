@@ -108,8 +108,11 @@ class NodeReader {
   }
 
   [[nodiscard]] NodeSummary stopped() const {
-    return with_next_act({Condition::Paused, "is stopped on purpose",
-                          "It is " + core::operator_stop_in_words(state_, node_) + "."});
+    NodeSummary summary =
+        with_next_act({Condition::Paused, "is stopped on purpose",
+                       "It is " + core::operator_stop_in_words(state_, node_) + "."});
+    if (summary.to_do.starts_with("To start")) summary.to_do.insert(0, "Nothing. ");
+    return summary;
   }
 
   [[nodiscard]] NodeSummary maintained(const core::PlannedWork& work) const {
@@ -122,7 +125,10 @@ class NodeReader {
       summary.is = "is about to pause for maintenance";
       summary.next = "It leaves traffic as soon as the limits allow that.";
     }
-    if (work.until != core::kNever) summary.is += " until " + time_of(work.until);
+    if (work.until != core::kNever) {
+      summary.is += " until " + time_of(work.until);
+      summary.next += " At " + time_of(work.until) + ", repairs and alerts resume.";
+    }
     if (work.of_host) {
       const auto host = std::ranges::find_if(
           state_.maintained, [&](const auto& one) { return one.second.nodes.contains(name_); });

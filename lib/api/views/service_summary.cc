@@ -184,8 +184,7 @@ class ServiceReader {
     if (about.condition == Condition::Healthy) {
       const core::NextAct next = core::next_act(state_, service_.nodes.front().name);
       restarts = next.restarts;
-      about = {.next =
-                   restarts ? next.text : "No restart is due yet, since its health checks pass."};
+      about = {.next = restarts ? next.text : "No restart is due while its health checks pass."};
     }
     if (is_open) add_diagnosis(state_, state_.incidents.at(id->second), about);
     if (about.to_do.empty() && !restarts)
@@ -199,7 +198,7 @@ class ServiceReader {
     }
     about.condition = Condition::Down;
     about.is = "is down: " + shown;
-    all.users = "Most requests fail.";
+    all.users = "Most or all requests fail.";
   }
 
   void add_unsure_balancer(ServiceSummary& all) const {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/health/quiet.h"
+#include "core/paging/cause_text.h"
 #include "core/paging/outbox.h"
 
 namespace fettle::core {
@@ -29,10 +30,15 @@ void warn_of_fatal_requests(Applying& ap, const command::ReportDirectors& report
       const auto first = std::ranges::find_if(
           timeline, [](const auto& entry) { return entry.what == "requests.refused"; });
       if (first == timeline.end() || first->index != ap.index) continue;
+      // This warning may precede the alert about the crash.
+      std::string cause =
+          state.level < kGateDiagnosis ? "" : cause_text(state, state.incidents.at(*id));
+      if (!cause.empty()) cause += " ";
       tell_route(
           ap, name + "-fatal-request",
           service + " failed twice under one request: " + newest_without_client(death.fatal) +
-              ". The gateway refuses it for 10 minutes. For its client, see: fettle incidents " +
+              ". " + cause +
+              "The gateway refuses it for 10 minutes. For its client, see: fettle incidents " +
               std::to_string(id->value));
     }
   }

@@ -1,5 +1,5 @@
 // The warning that names a request which the gateway has banned. It is a message of its own,
-// because the ban follows the alert about the crash. A step of apply(), from kGateLongStarts.
+// because the ban may follow the alert about the crash. A step of apply(), from kGateLongStarts.
 #pragma once
 
 #include "core/state/applying.h"

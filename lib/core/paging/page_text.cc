@@ -336,7 +336,9 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
   if (state.level >= kGateCauses && subject.troubles.empty() && !subject.nodes.empty())
     main = subject.nodes.front()->id;
   parts.push_back(more_in(main));
-  if (task_of(state, subject) == AlertTask::Repairing) defer_advice(parts);
+  const bool recurs =
+      std::ranges::any_of(subject.nodes, [](const Incident* one) { return crash_loop(*one); });
+  if (task_of(state, subject) == AlertTask::Repairing && !recurs) defer_advice(parts);
   return fit_alert(std::move(parts));
 }
 

@@ -32,8 +32,8 @@ std::string only_node_sentence(const State& state, const NodeSpec& spec) {
     const Incident* incident = node.incident ? &state.incidents.at(*node.incident) : nullptr;
     const bool is_in_vain = incident != nullptr && keeps_trying(state, *incident);
     const std::string start = name + " does not serve, and requests ";
-    if (is_held && !is_in_vain) return start + "wait at the gateway.";
-    return start + (is_held || is_slowness(node.cause) ? "get no response." : "fail.");
+    if (is_held) return start + (is_in_vain ? "fail after a wait." : "wait at the gateway.");
+    return start + (is_slowness(node.cause) ? "get no response." : "fail.");
   }
   if (fails_users(state, spec.name)) return "Requests to " + name + " fail or stall.";
   return name + (is_bad(node.verdict) ? " still takes requests." : " serves again.");

@@ -211,7 +211,7 @@ std::string slow_restart_outlook(const State& state, const std::string& name) {
     return "Fettle does not restart it: " + hold->reason +
            ". To do: check its load and its log, or restart it.";
   }
-  return "No restart is due yet. To do: check its load and its log.";
+  return "No restart is due. To do: check its load and its log.";
 }
 
 std::string slow_warning(const State& state, const std::string& key, const std::string& text) {

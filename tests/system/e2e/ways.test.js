@@ -214,7 +214,7 @@ const CRASH = `kill -KILL $(cat ${device.MAIN_PID})`;
 const HANG = `${process.execPath} -e "require('${SHARED}/tests/bench/downtime/device.js').fail('hang')"`;
 
 const EVENTS = {
-  crash: (box) => box.survivesAndReports(CRASH, /(serves|responds) again/),
+  crash: (box) => box.survivesAndReports(CRASH, /signal 9 \(SIGKILL\)[^]*(serves|responds) again/),
   hang: (box) => box.survivesAndReports(HANG, /does not serve[^]*responds again/),
   async reboot(box) {
     await box.reboot();

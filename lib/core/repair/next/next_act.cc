@@ -371,7 +371,8 @@ NextAct of_planned_stop(const State& state, const NodeState& node) {
   if (stop.until == kNever)
     return {.text = is + ", so Fettle leaves it alone. It gets traffic again once it is healthy."};
   return {What::Wait, stop.until,
-          is + ". That becomes a fault unless it is healthy by " + time_of(state, stop.until) + ".",
+          is + ". Unless it is healthy by " + time_of(state, stop.until) +
+              ", that is a fault, and you get an alert.",
           stop.starting ? "start_period" : ""};
 }
 
