@@ -188,5 +188,7 @@ inline constexpr std::uint32_t kGateOrdinaryStarts = 7;
 inline constexpr std::uint32_t kGateHostMaintenance = 7;
 /// A diagnosis precedes the first alert of a fault or an outage (health/diagnoses.h).
 inline constexpr std::uint32_t kGateDiagnosis = 7;
+/// An alert begins with what users experience (paging/page_text.h).
+inline constexpr std::uint32_t kGatePlainAlerts = 7;
 
 }  // namespace fettle::core

@@ -62,12 +62,13 @@ void tell_if_bridged(Applying& ap, IncidentId outage) {
     const std::string& reason = is_death(crash.cause) || crash.earlier_faults.empty()
                                     ? crash.reason
                                     : crash.earlier_faults.back().reason;
+    const bool is_plain = state.level >= kGatePlainAlerts;
+    std::string crashed =
+        is_plain && only_node_of(state, over.service) != nullptr ? over.service : name;
+    crashed.append(" crashed: ").append(is_plain ? without_observers(reason) : reason);
     notice.text =
         fit_alert(
-            {{Needed,
-              as_sentence(((only_node_of(state, over.service) != nullptr ? over.service : name) +
-                           " crashed: ")
-                              .append(without_observers(reason)))},
+            {{Needed, as_sentence(crashed)},
              {Needed, over.service + " serves again after " +
                           in_words(std::chrono::milliseconds(over.mttr_ms.value_or(0))) + "."},
              {Needed, crash.saved.all() == 0 ? "" : "The gateway " + saved_text(crash.saved) + "."},

@@ -32,7 +32,7 @@ void warn_of_fatal_requests(Applying& ap, const command::ReportDirectors& report
       if (first == timeline.end() || first->index != ap.index) continue;
       // This warning may precede the alert about the crash.
       std::string cause =
-          state.level < kGateDiagnosis ? "" : cause_text(state, state.incidents.at(*id));
+          state.level < kGatePlainAlerts ? "" : cause_text(state, state.incidents.at(*id));
       if (!cause.empty()) cause += " ";
       tell_route(
           ap, name + "-fatal-request",

@@ -28,7 +28,6 @@
 #include "core/repair/weigh.h"
 #include "core/state/in_place.h"
 #include "core/state/time_words.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace node_text {
@@ -49,9 +48,8 @@ std::string failed_probe(const NodeState& node) {
 std::string cause_of(const State& state, const NodeState& node) {
   if (!node.fault.text.empty()) return node.fault.text;
   if (is_convicted(node)) {
-    return node.convicted == Conviction::Stalled
-               ? reworded(state, "users' requests stand still there", "users' requests stall there")
-               : "users' requests fail there";
+    return node.convicted == Conviction::Stalled ? "users' requests stall there"
+                                                 : "users' requests fail there";
   }
   if (node.cause == Outcome::Asleep) return "its engine sleeps";
   const bool whole = is_death(node.cause) || node.cause == Outcome::Timeout;
@@ -65,8 +63,7 @@ std::string first_cause_of(const State& state, const Incident& incident) {
   const NodeState& node = state.nodes.at(incident.node);
   const Run* run = newest_repair(state, incident);
   const bool restarting = run != nullptr && !is_over(run->state) && run->origin == Origin::Repair;
-  if (restarting && state.level >= kGateOneStory && node.cause != incident.cause)
-    return without_observers(incident.reason);
+  if (restarting && node.cause != incident.cause) return without_observers(incident.reason);
   const bool follows = restarting && is_death(node.cause) && !is_death(incident.cause);
   return follows ? without_observers(incident.reason) : cause_of(state, node);
 }
@@ -106,10 +103,7 @@ std::string why_in_traffic(const State& state, const Incident& incident) {
 /// `chat-a keeps crashing: 3 times in 4 minutes.`
 std::string loop_sentence(const State& state, const Incident& incident, const NodeState& node) {
   const bool bad = is_bad(node.verdict);
-  // Earlier levels do not count crashes, and know the newest cause only.
-  const auto died = [](const Vote& vote) { return is_death(vote.outcome); };
-  const bool crashes = state.level >= kGateShortAlerts ? incident.crashes == incident.falls
-                                                       : std::ranges::any_of(incident.votes, died);
+  const bool crashes = incident.crashes == incident.falls;
   return (is_only_node(state, incident.node) ? "It" : incident.node) +
          (crashes ? " keeps crashing: " : " keeps failing: ") + std::to_string(incident.falls) +
          " times in " + in_words(state.now - incident.opened) +
@@ -142,16 +136,12 @@ std::string state_sentence(const State& state, const Incident& incident, const N
   if (is_stalled(node)) {
     return name + " is stalled" + out + ": it hangs, or writes a long response.";
   }
-  if (node.busy)
-    return name + reworded(state, " is busy: its probes time out, but it answers requests.",
-                           " is busy: its probes time out, but it responds to requests.");
+  if (node.busy) return name + " is busy: its probes time out, but it responds to requests.";
   if (node.verdict == Verdict::Degraded) {
     return name + " is degraded" + out + ": " + as_sentence(cause_of(state, node));
   }
   if (node.verdict == Verdict::Unknown) return name + " has no verdict yet.";
-  return name + (traffic ? reworded(state, " answers again.", " responds again.")
-                         : reworded(state, " answers again, but gets no traffic yet.",
-                                    " responds again, but gets no traffic yet."));
+  return name + (traffic ? " responds again." : " responds again, but gets no traffic yet.");
 }
 
 /// `fettle logs` can read it.
@@ -222,9 +212,8 @@ std::string remedy(const State& state, const Incident& incident, const NodeSpec&
 bool may_be_slow(const State& state, const NodeState& node) {
   const bool on_cpu =
       node.cause == Outcome::Warned && is_canary(node.cause_of) && !node.fault.text.empty();
-  return state.level >= kGateRestartInPlace &&
-         (on_cpu || node.cause == Outcome::Full || node.cause == Outcome::Slow ||
-          node.cause == Outcome::Crawls);
+  return on_cpu || node.cause == Outcome::Full || node.cause == Outcome::Slow ||
+         node.cause == Outcome::Crawls;
 }
 
 /// The next act, and what the kind of fault adds to it or says in its place.
@@ -246,8 +235,8 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
   } else if (next.text.empty() && may_be_slow(state, node)) {
     advice = slow_restart_outlook(state, incident.node);
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
-    const bool may_restart = state.level >= kGateOneStory && !only_observes(state, node.service) &&
-                             !why_no_own_restart(state, incident.node);
+    const bool may_restart =
+        !only_observes(state, node.service) && !why_no_own_restart(state, incident.node);
     advice = std::string(may_restart ? "No repair is due while it serves."
                                      : "Fettle does not repair a node that still serves.") +
              " To do: check its load and its log.";

@@ -17,6 +17,7 @@
 #include "core/paging/cause_text.h"
 #include "core/paging/node_text.h"
 #include "core/paging/released/released_text.h"
+#include "core/paging/released/short_text.h"
 #include "core/paging/run_notices.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
@@ -24,7 +25,6 @@
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 #include "core/state/time_words.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace page_text {
@@ -210,7 +210,7 @@ std::string waiting_advice(const State& state, const AlertSubject& subject) {
 
 /// Empty: no playbook keeps the service's only node from serving.
 std::string playbook_gap_sentence(const State& state, const std::string& service) {
-  if (state.level < kGateOutageWatch || !is_gap_planned(state, service)) return "";
+  if (!is_gap_planned(state, service)) return "";
   for (const Run& run : runs_at(state, find_service(state.spec, service)->nodes.front().name)) {
     if (run.origin != Origin::File || !restarts_in_place(state, run, run.node)) continue;
     return "The playbook `" + run.playbook + "` has taken " + run.node +
@@ -248,9 +248,7 @@ std::string outage_advice(const State& state, const AlertSubject& subject) {
     return is_planned_stop(entry.second) && subject.is_down(entry.second.service);
   });
   if (planned && subject.nodes.empty())
-    return reworded(state,
-                    "Fettle does not repair planned work. To do: finish it, or start a server.",
-                    "Fettle does not repair planned work. To do: finish it, or start a node.");
+    return "Fettle does not repair planned work. To do: finish it, or start a node.";
   if (subject.nodes.empty() && is_gap_planned(state, subject.outages.front()->service))
     return "A planned restart of its only node is under way.";
   if (!subject.nodes.empty() || subject.outages.front()->resolved_at) return "";
@@ -282,7 +280,7 @@ std::vector<const Incident*> ended_since(const State& state, const std::set<Inci
 /// after its outage was alerted is on no page.
 std::vector<const Incident*> nodes_behind(const State& state, const Incident& first,
                                           const std::vector<const Incident*>& ended) {
-  if (state.level < kGateCauses || !is_outage(state, first)) return {&first};
+  if (!is_outage(state, first)) return {&first};
   std::vector<const Incident*> nodes;
   std::ranges::copy_if(ended, std::back_inserter(nodes), [&](const Incident* one) {
     return !one->node.empty() && one->service == first.service;
@@ -316,6 +314,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
   if (state.level < kGateShortAlerts) {
     return {.text = preface + (preface.empty() ? "" : " ") + released::firing_text(state, page)};
   }
+  if (state.level < kGatePlainAlerts) return released::short_firing_text(state, page, preface);
   const AlertSubject subject = subject_of(state, page);
   Parts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
   append(parts, headline_parts(state, subject));
@@ -333,8 +332,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
   parts.push_back({Extra, saves_sentence(subject.nodes)});
   if (!subject.outages.empty()) main = subject.outages.front()->id;
   // The evidence is in the node's incident.
-  if (state.level >= kGateCauses && subject.troubles.empty() && !subject.nodes.empty())
-    main = subject.nodes.front()->id;
+  if (subject.troubles.empty() && !subject.nodes.empty()) main = subject.nodes.front()->id;
   parts.push_back(more_in(main));
   const bool recurs =
       std::ranges::any_of(subject.nodes, [](const Incident* one) { return crash_loop(*one); });
@@ -345,6 +343,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
 AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Time fired) {
   using namespace page_text;
   if (state.level < kGateShortAlerts) return {.text = released::resolved_text(state, page)};
+  if (state.level < kGatePlainAlerts) return released::short_resolved_text(state, page, fired);
   const std::vector<const Incident*> ended = ended_since(state, page, fired);
   const Incident& first = *ended.front();
   const std::vector<const Incident*> nodes = nodes_behind(state, first, ended);

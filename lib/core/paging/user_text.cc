@@ -11,7 +11,6 @@
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/state/time_words.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -82,10 +81,9 @@ std::string outage_in_words(const State& state, const Incident& outage) {
 std::string serving_sentence(const State& state, const std::string& service) {
   if (const NodeSpec* only = only_node_of(state, service)) return only_node_sentence(state, *only);
   const Serving serving = serving_of(state, service);
-  if (serving.serving == 0)
-    return "No " + service + reworded(state, " server serves.", " node serves.");
+  if (serving.serving == 0) return "No " + service + " node serves.";
   return (serving.few() ? "Only " : "") + std::to_string(serving.serving) + " of " +
-         counted_noun(serving.active, service + reworded(state, " server", " node")) +
+         counted_noun(serving.active, service + " node") +
          (serving.serving == 1 ? " still serves." : " still serve.");
 }
 
@@ -106,8 +104,7 @@ std::string loss_sentences(const State& state, const std::vector<const Incident*
   if (lost.failed > 0) parts.push_back(counted_noun(lost.failed, "request") + " failed");
   if (lost.cut > 0) parts.push_back(counted_noun(lost.cut, "response") + " broke off");
   if (lost.late > 0) parts.push_back(counted_noun(lost.late, "response") + " came late");
-  const char* scope =
-      spans_more && state.level >= kGateOutageWatch ? "With the incident's earlier faults, " : "";
+  const char* scope = spans_more ? "With the incident's earlier faults, " : "";
   if (!parts.empty()) sentences.insert(sentences.begin(), as_sentence(scope + joined(parts)));
   return joined(sentences, " ");
 }

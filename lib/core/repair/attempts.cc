@@ -307,9 +307,8 @@ AttemptEnd judge_attempt(const Run& run) {
   std::size_t done = 0;
   for (const TaskProgress& task : step.tasks) {
     if (!end.reason.empty()) end.reason += "; ";
-    // The member of `fettle up` has no name that an operator knows.
-    if (task.host != kUpUnit) end.reason += task.host + ": ";
-    end.reason += (task.result.empty() ? std::string(to_string(task.state)) : task.result);
+    end.reason +=
+        task.host + ": " + (task.result.empty() ? std::string(to_string(task.state)) : task.result);
     if (task.state == TaskState::Done) ++done;
     const bool absent = task.state == TaskState::Expired || task.state == TaskState::Unreachable;
     if (absent) end.absent.push_back(task.host);
