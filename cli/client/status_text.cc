@@ -228,7 +228,8 @@ void print_status(const ordered_json& status, bool verbose) {
     if (&service != &services.back() || services.size() > 1 || service["nodes"].size() > 1)
       line("");
   }
-  if (services.empty()) line("no spec yet: fettle apply -f DIR");
+  if (services.empty())
+    line("No service yet. Fettle may still be starting; otherwise: fettle apply -f DIR");
   labelled_line("hosts", hosts_text(status["cluster"]["members"]));
   for (const ordered_json& note : status["notes"]) labelled_line("note", note);
   for (const std::string& problem : problems) line("PROBLEM: " + problem);

@@ -51,6 +51,7 @@ spec::Parsed judge(const std::vector<core::SourceFile>& files, spec::Strictness 
     }
     add(spec::parse_member(file, io::host_name()));
   }
+  add_receiver_of_up(of_spec);
   add(spec::parse(of_spec, strictness));
   return found;
 }

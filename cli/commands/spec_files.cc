@@ -11,6 +11,26 @@
 
 namespace fettle::cli {
 
+void add_receiver_of_up(std::vector<core::SourceFile>& files) {
+  const auto is_oncall = [](const spec::Value& receiver) {
+    return std::ranges::any_of(receiver.map, [](const spec::Value::Entry& field) {
+      return field.key == "name" && field.value.text == "oncall";
+    });
+  };
+  std::vector<spec::Diagnostic> ignored;
+  spec::AliasBudget budget;
+  for (const core::SourceFile& file : files) {
+    for (const spec::Value& root : spec::read_documents("", file.text, ignored, budget)) {
+      for (const spec::Value::Entry& entry : root.map) {
+        if (entry.key == "services") return;
+        if (entry.key == "receivers" && std::ranges::any_of(entry.value.list, is_oncall)) return;
+      }
+    }
+  }
+  files.push_back({"the receiver of fettle up", R"(version: 2
+receivers: [{name: oncall, kind: webhook, url: "http://127.0.0.1:9"}])"});
+}
+
 Result<std::vector<core::SourceFile>> read_spec_files(const std::vector<std::string>& paths) {
   std::vector<std::string> names;
   for (const std::string& path : paths) {

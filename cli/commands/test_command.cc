@@ -95,6 +95,7 @@ ordered_json document_of(const core::PlaybookTest& test, const core::Rehearsed& 
 /// A file for `fettle up --file` has no service, so it gets one like that of `fettle up --
 /// COMMAND`.
 spec::Parsed with_service(std::vector<core::SourceFile> files) {
+  add_receiver_of_up(files);
   spec::Parsed alone = spec::parse_tests(files);
   const auto lacks_service = [](const spec::Diagnostic& one) {
     return one.message.contains("no service to test with");
@@ -106,13 +107,7 @@ services:
     engine: vllm
     traffic: {kind: gateway, listen: 8080}
     nodes: [{name: engine, address: "127.0.0.1:8000", host: up, unit: engine.service}])"});
-  files.push_back({"the receiver of fettle up", R"(version: 2
-receivers: [{name: oncall, kind: webhook, url: "http://127.0.0.1:9"}])"});
-  spec::Parsed served = spec::parse_tests(files);
-  if (served.spec) return served;
-  files.pop_back();  // the file may have its own `oncall`
-  spec::Parsed own = spec::parse_tests(files);
-  return own.diagnostics.size() < served.diagnostics.size() ? own : served;
+  return spec::parse_tests(files);
 }
 
 }  // namespace

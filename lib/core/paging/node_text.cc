@@ -209,7 +209,7 @@ std::string remedy(const State& state, const Incident& incident, const NodeSpec&
 }
 
 /// Its fault is of a kind that `restart_slow` is for.
-bool may_be_slow(const State& state, const NodeState& node) {
+bool may_be_slow(const NodeState& node) {
   const bool on_cpu =
       node.cause == Outcome::Warned && is_canary(node.cause_of) && !node.fault.text.empty();
   return on_cpu || node.cause == Outcome::Full || node.cause == Outcome::Slow ||
@@ -232,7 +232,7 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
         incident.node + "`.";
   } else if (next.text.empty() && node.cause == Outcome::WrongModel) {
     advice = remedy(state, incident, spec);
-  } else if (next.text.empty() && may_be_slow(state, node)) {
+  } else if (next.text.empty() && may_be_slow(node)) {
     advice = slow_restart_outlook(state, incident.node);
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
     const bool may_restart =

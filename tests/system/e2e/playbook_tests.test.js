@@ -57,6 +57,18 @@ test('validate counts the files, and says what checks the rest', { timeout: 6000
   }),
 );
 
+test('validate knows the receiver of fettle up only in files without a service', { timeout: 60000 }, () =>
+  Scene.play(async (scene) => {
+    const own = scene.write('own.yaml', `version: 2
+playbooks:
+  - {name: say, trigger: manual, steps: [{id: say, action: notify.send, input: {receiver: oncall, text: Hello}}]}
+`);
+    const service = scene.write('service.yaml', 'version: 2\nservices: [{name: chat, engine: vllm, nodes: [{name: a, address: "127.0.0.1:8000"}]}]\n');
+    assert.match(await runToEnd(FETTLE, ['validate', '-f', own]), /^1 file is good/);
+    await assert.rejects(runToEnd(FETTLE, ['validate', '-f', own, '-f', service]), /no receiver named 'oncall'/);
+  }),
+);
+
 test('a test that fails says what happened instead, and exits 1', { timeout: 60000 }, () =>
   Scene.play(async (scene) => {
     const tests = (action) =>
