@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(fettle VERSION 0.6.0 LANGUAGES C CXX)
+project(fettle VERSION 0.7.0 LANGUAGES C CXX)
 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)

@@ -255,7 +255,7 @@ bool CauseWatcher::has_log(const Node& node) const {
          !core::missing_entry(allow_, "units", unit);
 }
 
-actions::LogEnding CauseWatcher::ending_between(const Node& node, actions::LogTail window) {
+actions::LogEnding CauseWatcher::ending_between(const Node& node, actions::LogTail window) const {
   using namespace cause_watcher;
   const auto is_within = [&](core::Time at) {
     const core::WallTime wall = wall_time_of(at);

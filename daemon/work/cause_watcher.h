@@ -95,7 +95,7 @@ class CauseWatcher {
 
   [[nodiscard]] core::Time good_response_at(const Node& node) const;
   [[nodiscard]] bool has_log(const Node& node) const;
-  static actions::LogEnding ending_between(const Node& node, actions::LogTail window);
+  [[nodiscard]] actions::LogEnding ending_between(const Node& node, actions::LogTail window) const;
   void read(const NodePtr& node);
   void take_reading(const NodePtr& node, actions::LogTail window, actions::UnitReading reading);
   void analyse(const NodePtr& node, actions::LogTail window, bool is_start,

@@ -4,7 +4,7 @@
 name: fettle
 
 x-fettle: &fettle
-  image: localhost/fettle:0.6.0
+  image: localhost/fettle:0.7.0
   pull_policy: never # docker load -i fettle-*-image.tar
   restart: unless-stopped
   # The host reaches the containers of every project. The web UI stays on the host's loopback.

@@ -52,7 +52,7 @@ const Incident* find_beside(const State& state, const Incident& incident, const 
 std::string users_of_node(const State& state, const Incident& incident) {
   const Incident* outage = find_beside(
       state, incident, [&](const Incident& one) { return are_one_fault(state, one, incident); });
-  const std::string losses = loss_sentences(state, {&incident});
+  const std::string losses = loss_sentences({&incident});
   const std::string saves = saves_sentence({&incident});
   if (!incident.resolved_at)
     return paragraph({serving_sentence(state, incident.service), losses, saves});

@@ -253,7 +253,7 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
   const bool keyed = !next.key.empty() && !next.text.contains("`" + next.key + "`");
   return {{Needed, next.text},
           {Useful, paused ? as_sentence("Why it paused: " + asks->reason) : ""},
-          {Extra, keyed ? "To change that, set the key `" + next.key + "`." : ""},
+          {Extra, keyed ? "Related setting: `" + next.key + "`." : ""},
           {Needed, advice}};
 }
 

@@ -351,7 +351,7 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
   const bool is_one_fault = &main != &first && is_only_node(state, main.node);
   Parts parts{{Needed, ending_sentence(state, first)},
               {Needed, duration_sentence(state, first, is_one_fault ? &main : nullptr)},
-              {Needed, loss_sentences(state, nodes)},
+              {Needed, loss_sentences(nodes)},
               {Extra, saves_sentence(is_outage(state, first) && !nodes.empty() ? nodes : ended)}};
   std::size_t others = 0;
   for (const Incident* other : ended | std::views::drop(1)) {

@@ -87,7 +87,7 @@ std::string serving_sentence(const State& state, const std::string& service) {
          (serving.serving == 1 ? " still serves." : " still serve.");
 }
 
-std::string loss_sentences(const State& state, const std::vector<const Incident*>& incidents) {
+std::string loss_sentences(const std::vector<const Incident*>& incidents) {
   Losses lost;
   bool spans_more = false;
   std::vector<std::string> sentences;

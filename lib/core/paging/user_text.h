@@ -17,7 +17,7 @@ std::string outage_in_words(const State& state, const Incident& outage);
 std::string serving_sentence(const State& state, const std::string& service);
 
 /// `3 requests failed. The restart dropped 9 queued jobs.`; empty: nothing is known to be lost.
-std::string loss_sentences(const State& state, const std::vector<const Incident*>& incidents);
+std::string loss_sentences(const std::vector<const Incident*>& incidents);
 /// Empty if the gateway saved no request in these incidents.
 std::string saves_sentence(const std::vector<const Incident*>& incidents);
 /// Of the newest fault, or of a whole crash loop. `of_node`, which may be null, is the incident of

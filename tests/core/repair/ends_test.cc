@@ -5,6 +5,7 @@
 #include "core/detect/ends/end_offers.h"
 #include "core/driver/level_policy.h"
 #include "core/health/panic.h"
+#include "core/model/known_errors.h"
 #include "core/repair/ends/death_evidence.h"
 #include "core/repair/ends/end_orders.h"
 #include "tests/support/told_story.h"
@@ -249,6 +250,23 @@ TEST(DeathEvidence, OneWarningNamesAFatalRequestWithoutItsClient) {
     return one.alert.text.contains("one request: POST /v1/completions, 48213 bytes.");
   };
   EXPECT_EQ(std::ranges::count_if(site.heard, names_it), 1);
+}
+
+TEST(DeathEvidence, TheWarningOfAFatalRequestNamesTheCauseOfTheCrash) {
+  HungSite site;
+  site.dies("a");
+  const std::string host = site.node("a").opinions.begin()->first;
+  const Opinion opinion{
+      "a", watch_revision_of(site.engine.state(), "a", host), ++site.sequence,
+      site.node("a").opinions.at(host).classes,
+      diagnose(Diagnosis::Source::ServingLog, "torch.OutOfMemoryError: CUDA out of memory.", {})};
+  site.tell(command::ReportOpinions{host, "i-" + host, {opinion}});
+  site.deaths["a"].fatal = "POST /v1/completions from 10.0.0.7, 48213 bytes\n";
+  site.polls(3);
+  const auto names_both = [](const auto& one) {
+    return one.alert.text.contains("48213 bytes. The GPU ran out of memory");
+  };
+  EXPECT_EQ(std::ranges::count_if(site.heard, names_both), 1);
 }
 
 /// Returns the reasons of the events `requests.saved` that the report brings.

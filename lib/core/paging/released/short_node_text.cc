@@ -282,7 +282,7 @@ std::vector<AlertPart> short_fault_parts(const State& state, const Incident& inc
   if (!node.proven && is_bad(node.verdict) && spec != nullptr) {
     parts.push_back({Useful, "It has never been healthy at " + to_string(spec->address) + "."});
   } else if (hurts) {
-    const std::string why = why_in_traffic(state, incident);
+    const std::string why = node_text::why_in_traffic(state, incident);
     parts.push_back({Useful, as_sentence("It was not taken out: " + why)});
   }
   return parts;

@@ -332,7 +332,7 @@ AlertText short_firing_text(const State& state, const std::set<IncidentId>& page
                             const std::string& preface) {
   using namespace page_text;
   const AlertSubject subject = subject_of(state, page);
-  Parts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
+  Parts parts{{Needed, preface}, {Needed, page_text::drill_sentence(state, page)}};
   append(parts, headline_parts(state, subject));
   parts.push_back({Cause, waiting_advice(state, subject)});
   IncidentId main = *page.begin();
