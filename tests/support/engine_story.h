@@ -277,7 +277,7 @@ class EngineStory {
 /// An expected sentence, as the stories' level words it (kGateVocabulary).
 inline std::string in_level_words(std::string text) {
   const std::string outage = " does not serve: ";
-  if (EngineStory::level < kGateShortAlerts && text.contains(outage))
+  if (EngineStory::level < kGatePlainAlerts && text.contains(outage))
     text.replace(text.find(outage), outage.size(), " is down: ");
   if (EngineStory::level >= kGateVocabulary) return text;
   const std::pair<std::string, std::string> words[] = {

@@ -158,9 +158,15 @@ inline std::string by_level(const std::string& as_released, const std::string& l
   return EngineStory::level < kGateShortAlerts ? as_released : later;
 }
 
+/// The same for a sentence that was reworded once more.
+inline std::string by_level(const std::string& first, const std::string& shortened,
+                            const std::string& plain) {
+  return EngineStory::level < kGatePlainAlerts ? by_level(first, shortened) : plain;
+}
+
 /// The beginning of an alert about one of three nodes.
 inline std::string with_two_serving(const std::string& fault) {
-  return by_level("", in_level_words("2 of 3 chat nodes still serve. ")) + fault;
+  return by_level("", "", "2 of 3 chat nodes still serve. ") + fault;
 }
 
 /// The message has the node's next act as it is now, and does not tell the operator to relax.

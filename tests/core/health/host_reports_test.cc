@@ -201,6 +201,9 @@ TEST_F(HostReports, ALostGpuGetsNoRestartAndOneAlertWithItsRemedy) {
   EXPECT_EQ(story.heard[0].alert.text,
             by_level(kFellOff + (". a left traffic after 0 ms." + advice) +
                          in_level_words(" 2 of 3 chat nodes still serve."),
+                     "a is down and out of traffic: " + (kFellOff + ("." + advice)) +
+                         in_level_words(" 2 of 3 chat nodes still serve.") +
+                         " a runs as a.service on m2.",
                      with_two_serving("a is down and out of traffic: ") + kFellOff + "." + advice +
                          " It runs as a.service. The log on m2: `fettle logs a`.") +
                 " More: fettle incidents " + std::to_string(story.last_incident().id.value));

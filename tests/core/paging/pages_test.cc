@@ -25,6 +25,7 @@ TEST(Pages, ADeadNodeThatTheOthersCarryIsAWarningIfItIsStillOutAfterTwoMinutes) 
   const std::string down = "a is down and out of traffic: connection refused";
   const std::string start =
       by_level(down + " at 10.0.0.11:8000. 2 of 3 chat nodes still serve. To do: ",
+               down + ". 2 of 3 chat nodes still serve. a runs at 10.0.0.11:8000. ",
                "2 of 3 chat nodes still serve. " + down + ". ");
   EXPECT_TRUE(story.heard[0].alert.text.starts_with(in_level_words(start))) << story.heard[0];
   EXPECT_TRUE(says(story.heard[0], " at 10.0.0.11:8000. "));
@@ -287,7 +288,7 @@ TEST(CrashLoop, OfAServicesOnlyNodeIsToldTwiceThenOnceMoreAndThenNotUntilItHasSe
   for (int i = 0; i < 20; ++i) crashes(story, "a", seconds(20), minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(
-      says(story.heard[0], EngineStory::level < kGateRestartInPlace
+      says(story.heard[0], EngineStory::level < kGatePlainAlerts
                                ? "chat keeps going down: 3 times in 2 minutes"
                                : "and requests fail. It keeps crashing: 3 times in 2 minutes"));
   story.begin();

@@ -256,10 +256,9 @@ TEST(DeathEvidence, TheWarningOfAFatalRequestNamesTheCauseOfTheCrash) {
   HungSite site;
   site.dies("a");
   const std::string host = site.node("a").opinions.begin()->first;
-  const Opinion opinion{
-      "a", watch_revision_of(site.engine.state(), "a", host), ++site.sequence,
-      site.node("a").opinions.at(host).classes,
-      diagnose(Diagnosis::Source::ServingLog, "torch.OutOfMemoryError: CUDA out of memory.", {})};
+  const Opinion opinion{"a", watch_revision_of(site.engine.state(), "a", host), ++site.sequence,
+                        site.node("a").opinions.at(host).classes,
+                        diagnose(Diagnosis::Source::ServingLog, "torch.OutOfMemoryError", {})};
   site.tell(command::ReportOpinions{host, "i-" + host, {opinion}});
   site.deaths["a"].fatal = "POST /v1/completions from 10.0.0.7, 48213 bytes\n";
   site.polls(3);

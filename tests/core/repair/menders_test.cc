@@ -54,6 +54,7 @@ TEST(Turn, APageSaysWhoIsAtItAndIsSentOnceMoreWhenThatFails) {
       says(story.heard[0],
            by_level(" Nothing to do now: the playbook `hang` restarts a. You are paged again if "
                     "that fails. More:",
+                    " Nothing to do now: you get another alert if the repair fails. More:",
                     " Nothing to do now: you get another alert if the repair fails. The log on m2: "
                     "`fettle logs a`. More:")));
   EXPECT_TRUE(says(story.heard[0], "playbook `hang`")) << story.heard[0];
