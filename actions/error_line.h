@@ -16,7 +16,7 @@ namespace fettle::actions {
 inline constexpr std::size_t kErrorLinesRead = 1500;
 
 struct LogEnding {
-  std::optional<core::ExitCause> exit{};  // of the main process, if it has ended by itself
+  std::optional<core::ExitCause> exit;  // of the main process, if it has ended by itself
   bool lost_worker_to_memory = false;
   bool was_stopped = false;  // a process was ended on an order, so no kill is a cause
   /// The log begins at the last good response. So a later status 200 only began a stream that hung.

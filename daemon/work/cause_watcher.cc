@@ -103,6 +103,7 @@ void CauseWatcher::note_process(Node& node, const core::Sample& sample) {
   const core::ProcessEnds& ends = sample.ends;
   const bool is_news = ends.main_at > node.ends.main_at ||
                        (ends.main_at.ns != 0 && ends.main.kind > node.ends.main.kind);
+  if (ends.main_at > node.ends.main_at) node.earlier_ends = node.ends;
   if (is_news) {
     node.ends.main_at = ends.main_at;
     node.ends.main = ends.main;
@@ -116,6 +117,8 @@ void CauseWatcher::note_process(Node& node, const core::Sample& sample) {
 /// The fault has changed, so its first alert waits for another reading.
 void CauseWatcher::reopen(Search& search) {
   search.is_done = false;
+  // The restart that follows a crash must not prevent that reading.
+  search.has_read = search.has_read && search.was_stopped;
   search.news_at = io::Loop::now() + cause_watcher::kLogSettlesWithin;
   if (search.read_at != core::kNever) search.read_at = search.news_at;
 }
@@ -263,7 +266,11 @@ actions::LogEnding CauseWatcher::ending_between(const Node& node, actions::LogTa
   };
   actions::LogEnding ending{.lost_worker_to_memory = is_within(node.ends.worker_killed_at),
                             .was_stopped = node.search->was_stopped};
-  if (is_within(node.ends.main_at)) ending.exit = node.ends.main;
+  if (is_within(node.ends.main_at)) {
+    ending.exit = node.ends.main;
+  } else if (window.until.ms != 0 && is_within(node.earlier_ends.main_at)) {
+    ending.exit = node.earlier_ends.main;
+  }
   const core::Time good_at = good_response_at(node);
   ending.none_served = good_at.ns != 0 && good_at <= node.search->began;
   return ending;
@@ -306,7 +313,11 @@ void CauseWatcher::take_reading(const NodePtr& node, actions::LogTail window,
                                 : node->outage_at.ms == 0 && !search.is_dead &&
                                       good_response_at(*node) > search.began;
   if (goes_on || (!is_start && search.was_stopped && search.has_read)) return end_reading(*node);
-  analyse(node, window, is_start, std::move(reading));
+  // The gateway can reach a new process before any probe does. Its log then has a user's text.
+  const core::Time taken_at = records_.of(node->service, node->name).balancer.taken_at;
+  const bool has_had_user =
+      taken_at.ns != 0 && cause_watcher::wall_time_of(taken_at) >= window.since;
+  analyse(node, window, is_start && !has_had_user, std::move(reading));
   if (has_successor) search.was_stopped = false;
 }
 

@@ -72,6 +72,8 @@ class CauseWatcher {
     /// Of the newest process that began after `served_at`; zero: none has.
     core::WallTime started;
     core::ProcessEnds ends;  // the newest of each
+    /// Before the newest end of a main process. Its successor may end before its log is read.
+    core::ProcessEnds earlier_ends;
     std::uint64_t memory_bytes = 0;
     std::shared_ptr<Search> search;  // null: it has no fault
     core::Diagnosis reported;

@@ -64,6 +64,10 @@ export function rowsOf(nodes, { view, id, query }) {
 export const listedIncidents = (fleet) => fleet.incidents.filter((one) => !one.part_of);
 /** @param {{open_faults?: number, open_incidents: number}} fleet */
 export const openFaults = (fleet) => fleet.open_faults ?? fleet.open_incidents;
+/**
+ * @template {{part_of?: ?number, resolved_at?: ?string}} T
+ * @param {{incidents: T[]}} fleet
+ */
 export const openIncidents = (fleet) => listedIncidents(fleet).filter((one) => !one.resolved_at);
 export const gravityOf = (incident) => (incident.node ? incident.verdict : incident.severity);
 

@@ -217,7 +217,10 @@ receivers: [{name: own, kind: webhook, url: "${receiver.url}", quote_logs: ${rec
   }
 });
 
-/** It logs each prompt, and fails at a planted one in each way that repeats the text. Then it ends. */
+/**
+ * It logs each prompt, and fails at a planted one in each way that repeats the text. Then it ends at once, so the
+ * gateway's replay ends the next process before a probe has passed.
+ */
 const ECHOING_ENGINE = `require('node:http').createServer(async (request, response) => {
   if (request.method === 'GET') return response.end(JSON.stringify({ data: [{ id: 'chat', object: 'model' }] }));
   const text = JSON.parse(Buffer.concat(await request.toArray())).messages?.[0].content ?? '';
@@ -225,7 +228,7 @@ const ECHOING_ENGINE = `require('node:http').createServer(async (request, respon
   console.log(\`INFO prompt: \${text}\\nERROR the step failed\\nTraceback (most recent call last):\\n  File "a.py", line 1, in f\`);
   console.log(\`ShardError: cannot split \${JSON.stringify(text)}\\nerror: \${text.split('\\n')[0]}\`);
   response.writeHead(500).end(JSON.stringify({ error: { message: \`cannot split \${text}\` } }));
-  setTimeout(() => process.exit(1), 500);
+  setTimeout(() => process.exit(1), 20);
 }).listen(process.argv[1], '127.0.0.1')`;
 
 story("a user's text that the log and the errors repeat reaches no receiver, and is no cause", async (user) => {

@@ -23,6 +23,13 @@ bool was_given_up(const EndedRequest& request) {
          body <= Progress::kIdleBytesPerSecond * (seconds + 1);
 }
 
+/// An engine that loads gives 503, and a load balancer that cannot reach it 502 to 504.
+bool was_taken(const EndedRequest& request) {
+  constexpr std::uint16_t kBadGateway = 502;
+  if (request.status != 0) return request.status < kBadGateway;
+  return request.is_attempt && request.origin.reached.value_or(false);
+}
+
 /// In a mere queue, no later request is served first.
 bool has_served_later(const WorkRecord& node, Time began) {
   return node.balancer.progress.newest().served_began > began + Progress::kTogether;
@@ -161,7 +168,11 @@ void ServiceRecord::take_list(const std::vector<RequestLook>& running, Time at) 
 void ServiceRecord::ended(const EndedRequest& request, Time at) {
   constexpr std::uint16_t kRequestTimeout = 408, kTooManyRequests = 429;
   WorkRecord* node = node_at(request.server);
-  if (node != nullptr && request.speaks) node->balancer.used_at = at;
+  if (node != nullptr && request.speaks) {
+    BalancerRecord& here = node->balancer;
+    here.used_at = at;
+    if (was_taken(request)) here.taken_at = std::max(here.taken_at, at - request.took);
+  }
   const bool error = is_counted_error(request);
   const bool is_full = request.status == kTooManyRequests;
   if (request.is_attempt && (error || is_full || request.overtaken)) return;

@@ -51,6 +51,7 @@ struct BalancerRecord {
   ServedWork served;
   LossCount losses;
   SaveCount saves;
+  Time taken_at;  // the start of the newest user's request that one of its processes has read
 
   /// Of ProcessActivity, for a node on another host.
   struct {
