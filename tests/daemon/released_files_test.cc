@@ -9,6 +9,7 @@
 #include "daemon/work/leaderless/open_alert_file.h"
 #include "daemon/work/log_positions.h"
 #include "daemon/work/outage_watch.h"
+#include "io/host/start_record.h"
 #include "io/loop/files.h"
 #include "spec/takeover_files.h"
 
@@ -76,6 +77,16 @@ TEST(ReleasedFiles, OpenAlerts) {
   io::Worker files("files");
   alerts::Sender sender(loop, {.poster = poster, .mail = mail});
   EXPECT_TRUE(OpenAlertFile(loop, files, sender, kAddedIn060).take_due(io::Loop::now()));
+}
+
+TEST(ReleasedFiles, GoodStarts) {
+  const io::GoodStarts starts =
+      io::GoodStarts::parse(bytes_of("tests/releases/0.7.0/host_files/good-starts")).value();
+  const io::StartRecord* start = starts.find("engine-8001", "engine.service");
+  ASSERT_NE(start, nullptr);
+  EXPECT_EQ(start->facts.at(io::StartRecord::kModel), "/opt/shared/tiny.gguf");
+  EXPECT_TRUE(start->flags.value_or(std::set<std::string>{}).contains("--threads"));
+  EXPECT_EQ(start->files.back().stamp, "3183936 1799145619.184160515");
 }
 
 }  // namespace fettle::daemon::released_files_test

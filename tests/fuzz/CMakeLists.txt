@@ -1,5 +1,5 @@
 set(fuzz_sources targets.cc balancer_targets.cc binary_targets.cc format_targets.cc relay_targets.cc
-  text_targets.cc watchdog_targets.cc)
+  setup_targets.cc text_targets.cc watchdog_targets.cc)
 fettle_test(fuzz_replay_test SOURCES replay_test.cc ${fuzz_sources}
   LINKS fettle_group fettle_migration fettle_proposal fettle_probes fettle_directors
     fettle_actions fettle_gateway_relay)
@@ -20,6 +20,10 @@ if(FETTLE_SANITIZE STREQUAL "fuzzer")
     actions/evidence_text.cc probes/host/kernel_record.cc probes/slots/parse_slots.cc
     directors/files/roster_containers.cc lib/spec/edit/yaml_edit.cc lib/io/host/drm_usage.cc
     cli/setup/signs.cc lib/io/host/log_lines.cc probes/canary/own_request.cc actions/container_log.cc
+    cli/setup/in_place.cc cli/setup/unit/unit_text.cc cli/setup/unit/drop_in.cc
+    cli/setup/override/compose_model.cc cli/setup/override/container_command.cc
+    cli/setup/override/container_settings.cc cli/setup/override/relocate.cc
+    lib/io/host/process_stat.cc lib/io/host/start_record.cc
     probes/completion.cc probes/counters.cc probes/engine_json.cc)
   list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
   file(GLOB formats CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gateway/formats/*.cc)

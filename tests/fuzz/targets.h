@@ -54,6 +54,11 @@ bool run_gateway_streams(std::string_view input);
 bool run_gateway_http(std::string_view input);
 bool run_gateway_lines(std::string_view input);
 
+// setup_targets.cc
+bool run_unit_files(std::string_view input);
+bool run_compose_projects(std::string_view input);
+bool run_host_records(std::string_view input);
+
 // text_targets.cc
 bool run_haproxy_answers(std::string_view input);
 bool run_haproxy_log(std::string_view input);

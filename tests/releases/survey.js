@@ -57,6 +57,13 @@ const WRITES = [
   // With the keys that 3e0b99c had.
   ['POST', 'nodes/chat-a/isolate', { reason, force: true }],
   ['POST', 'nodes/chat-a/restore', { reason }],
+  // These come last, so that the requests above meet the state that earlier recordings met.
+  ['POST', 'nodes/chat-a/switch', { reason }],
+  ['POST', 'stop', { name: 'chat-c', for: '1h', reason, force: false, cut_requests: false }],
+  ['POST', 'start', { name: 'chat-c', reason }],
+  ['POST', 'join/nodes', { servers: [], workers: [], part_of: '', dry_run: true }],
+  ['POST', 'hosts/gpu1/maintain', { for: '1h', reason, force: true }],
+  ['POST', 'hosts/gpu1/restore', { reason }],
 ];
 
 /** The reads whose answers come from the replicated state alone, and stay as they are. */

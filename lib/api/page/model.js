@@ -58,16 +58,11 @@ export function rowsOf(nodes, { view, id, query }) {
 
 /**
  * One for each fault: the outage of an only node is part of that node's incident.
- * @template {{part_of?: ?number}} T
- * @param {{incidents: T[]}} fleet
+ * @param {{incidents: any[]}} fleet
  */
 export const listedIncidents = (fleet) => fleet.incidents.filter((one) => !one.part_of);
 /** @param {{open_faults?: number, open_incidents: number}} fleet */
 export const openFaults = (fleet) => fleet.open_faults ?? fleet.open_incidents;
-/**
- * @template {{part_of?: ?number, resolved_at?: ?string}} T
- * @param {{incidents: T[]}} fleet
- */
 export const openIncidents = (fleet) => listedIncidents(fleet).filter((one) => !one.resolved_at);
 export const gravityOf = (incident) => (incident.node ? incident.verdict : incident.severity);
 
