@@ -91,17 +91,16 @@ int signal_of(const ExitCause& exit) {
   return exit.kind == ExitCause::Kind::Signal ? exit.number : 0;
 }
 
-/// The errors that can have led to that exit.
-std::vector<LoggedError> errors_before(const ExitCause& exit, LogErrors log) {
+/// Keeps the errors that can have led to that exit.
+void keep_errors_before(const ExitCause& exit, LogErrors& log) {
   constexpr std::size_t kSurvivedAfter = 5;
   const int signal = signal_of(exit);
-  if (log.are_fatal) return std::move(log.errors);
+  if (log.are_fatal) return;
   if (signal == SIGKILL || signal == SIGTERM || log.entries_after >= kSurvivedAfter) {
     std::erase_if(log.errors, [](const LoggedError& one) { return one.rank != 0U; });
   }
   if (log.after_echo && exit.kind == ExitCause::Kind::Code && exit.number != 0 && signal == 0)
-    return {*log.after_echo};
-  return std::move(log.errors);
+    log.errors = {*log.after_echo};
 }
 
 }  // namespace
@@ -113,8 +112,8 @@ core::Diagnosis error_in_log(const std::vector<std::string>& lines, bool is_star
   const auto source = is_start && !shows_serving(lines) ? Diagnosis::Source::StartLog
                                                         : Diagnosis::Source::ServingLog;
   LogErrors log = errors_in_log(lines, source, own, ending.none_served);
-  Diagnosis found = deciding_error(
-      ending.exit ? errors_before(*ending.exit, std::move(log)) : log.errors, source, own);
+  if (ending.exit) keep_errors_before(*ending.exit, log);
+  Diagnosis found = deciding_error(log.errors, source, own);
   if (ending.was_stopped && (found.kind == core::kKilledKind || found.kind == kWorkerKind))
     found = {};
   const ExitCause exit = ending.exit.value_or(ExitCause{});

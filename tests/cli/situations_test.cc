@@ -89,7 +89,7 @@ class Site : public ToldStory {
       passes(one.name);
     }
     waits(hours(9));
-    begin();
+    forget_so_far();
   }
 
   [[nodiscard]] const State& state() const { return engine.state(); }
@@ -188,7 +188,7 @@ class Site : public ToldStory {
     meets(std::move(facts));
   }
 
-  /// The three commands, and the alerts since begin().
+  /// The three commands, and the alerts since forget_so_far().
   [[nodiscard]] std::string outputs(const std::string& name) const {
     const api::Snapshot snapshot = this->snapshot();
     std::map<std::string, api::RequestsHeard> requests;
@@ -206,8 +206,8 @@ class Site : public ToldStory {
     return text + "\n" + (alerts_.empty() ? "No alert was sent.\n" : alerts_);
   }
 
-  void begin() {
-    ToldStory::begin();
+  void forget_so_far() {
+    begin();
     alerts_.clear();
     receiver = [this](const Alert& alert, const std::string&) {
       alerts_ += "Alert at " + clock_time(state().wall, state().wall, true) + " (" +
@@ -276,7 +276,7 @@ TEST(Situation, CrashLoopWithACause) {
   for (int crash = 0; crash < 3; ++crash) {
     if (crash > 0) site.comes_back(kOnly);
     site.waits(minutes(1));
-    site.begin();
+    site.forget_so_far();
     site.exits(kOnly, kExit, out_of_memory(Diagnosis::Source::ServingLog));
   }
   site.waits(seconds(15));
@@ -360,11 +360,10 @@ TEST(Situation, AUnitWithoutTheGateway) {
 }
 
 TEST(Situation, OneOfThreeReplicasIsDown) {
-  std::vector<std::string> nodes;
-  for (const std::string number : {"1", "2", "3"}) {
-    nodes.push_back("{name: chat-" + number + ", address: '10.0.0." + number + ":8001', host: gpu" +
-                    number + ", unit: vllm.service}");
-  }
+  const std::vector<std::string> nodes{
+      "{name: chat-1, address: '10.0.0.1:8001', host: gpu1, unit: vllm.service}",
+      "{name: chat-2, address: '10.0.0.2:8001', host: gpu2, unit: vllm.service}",
+      "{name: chat-3, address: '10.0.0.3:8001', host: gpu3, unit: vllm.service}"};
   Site site(spec_with(joined(nodes), kGateway), {"gpu1", "gpu2", "gpu3"});
   site.exits("chat-2", kExit);
   site.awaits_restart();

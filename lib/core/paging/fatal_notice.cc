@@ -15,6 +15,14 @@ std::string newest_without_client(const std::string& lines) {
   return line.substr(0, line.find(" from ")) + line.substr(std::min(line.rfind(", "), line.size()));
 }
 
+std::string warning_text(const std::string& service, const std::string& requests,
+                         const std::string& cause, IncidentId id) {
+  return service + " failed twice under one request: " + newest_without_client(requests) + ". " +
+         cause + (cause.empty() ? "" : " ") +
+         "The gateway refuses it for 10 minutes. For its client, see: fettle incidents " +
+         std::to_string(id.value);
+}
+
 }  // namespace
 
 void warn_of_fatal_requests(Applying& ap, const command::ReportDirectors& report) {
@@ -31,15 +39,9 @@ void warn_of_fatal_requests(Applying& ap, const command::ReportDirectors& report
           timeline, [](const auto& entry) { return entry.what == "requests.refused"; });
       if (first == timeline.end() || first->index != ap.index) continue;
       // This warning may precede the alert about the crash.
-      std::string cause =
-          state.level < kGatePlainAlerts ? "" : cause_text(state, state.incidents.at(*id));
-      if (!cause.empty()) cause += " ";
-      tell_route(
-          ap, name + "-fatal-request",
-          service + " failed twice under one request: " + newest_without_client(death.fatal) +
-              ". " + cause +
-              "The gateway refuses it for 10 minutes. For its client, see: fettle incidents " +
-              std::to_string(id->value));
+      const std::string cause =
+          state.level < kGateDiagnosis ? "" : cause_text(state, state.incidents.at(*id));
+      tell_route(ap, name + "-fatal-request", warning_text(service, death.fatal, cause, *id));
     }
   }
 }

@@ -1,5 +1,6 @@
 #include "core/paging/incident_summary.h"
 
+#include <algorithm>
 #include <ranges>
 
 #include "base/text.h"
@@ -43,10 +44,9 @@ bool are_one_fault(const State& state, const Incident& outage, const Incident& o
 /// The newest one that is wanted, of a service with one node; or null.
 const Incident* find_beside(const State& state, const Incident& incident, const auto& wanted) {
   if (only_node_of(state, incident.service) == nullptr) return nullptr;
-  for (auto other = state.incidents.rbegin(); other != state.incidents.rend(); ++other) {
-    if (wanted(other->second)) return &other->second;
-  }
-  return nullptr;
+  const auto found = std::ranges::find_if(state.incidents.rbegin(), state.incidents.rend(),
+                                          [&](const auto& other) { return wanted(other.second); });
+  return found == state.incidents.rend() ? nullptr : &found->second;
 }
 
 std::string users_of_node(const State& state, const Incident& incident) {

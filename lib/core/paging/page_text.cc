@@ -227,7 +227,7 @@ std::string advice_without_fault(const State& state, const Incident& outage) {
            next_act(state, due->name).text;
   }
   const bool has_advice = cause_text(state, outage).contains("To do: ");
-  const std::string log = only != nullptr ? log_sentence(state, *only, false) : "";
+  std::string log = only != nullptr ? log_sentence(state, *only, false) : "";
   if (has_advice) return log;
   if (only != nullptr) return "Its probes pass, so no repair is due. To do: find the cause. " + log;
   return "No node fails its probes, so no repair is due. To do: see which requests fail, and "
