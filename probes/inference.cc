@@ -200,7 +200,8 @@ class InferenceProbe final : public Probe {
     if (status == 200) node_.record().canary_responded = io::Loop::now();
     stall_.stop();
     Reply reply = is_text(asked_.kind) ? text_reply(status) : numbers_reply(status);
-    if (reply.outcome != Outcome::Pass) return failed(std::move(reply));
+    if (reply.outcome != Outcome::Pass && !broke_off_in_loop(reply))
+      return failed(std::move(reply));
     record().passed.insert(asked_.kind);
     if (choice_.server == Server::Ollama) chooser_.ollama().has_responded();
     const auto load = answer_.load_duration();
@@ -231,6 +232,13 @@ class InferenceProbe final : public Probe {
     }
     const bool asks_more = ++way_ < ways_.size() && !node_.hints().paused;
     asks_more ? pose(spec_.prompt, spec_.max_tokens) : pass();
+  }
+
+  /// Ollama aborts a response after 30 equal tokens. The loop is then the fault, and not the abort.
+  [[nodiscard]] bool broke_off_in_loop(const Reply& reply) const {
+    return reply.outcome == Outcome::BadBody && answer_.is_broken_stream() && answer_.is_prose() &&
+           loop_sign(answer_.text(), answer_.tokens(), asked_.prompt) != LoopSign::None &&
+           is_looping(answer_.text(), answer_.tokens(), asked_.prompt);
   }
 
   /// A server may hide a model's reasoning, so no text is a fault only of a model that usually has

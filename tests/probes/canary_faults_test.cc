@@ -94,6 +94,25 @@ TEST_F(CanaryFaults, ALoopInTwoResponsesIsNonsense) {
   EXPECT_TRUE(ends(llamacpp, Outcome::Nonsense));
 }
 
+TEST_F(CanaryFaults, ALoopThatTheServerAbortsIsStillNonsense) {
+  const auto ends_after = [&](const std::string& token, Outcome outcome) {
+    Node& vllm = node("vllm", "ready");
+    vllm.on(kChatRoute, [&](const FakeEngine::Request& request) {
+      if (request.body.contains("7 4 1")) return chat_response("!!!!!!!!");
+      std::string events;
+      for (int i = 0; i < 31; ++i) {
+        events += R"(data: {"choices":[{"delta":{"content":")";
+        events += token.empty() ? " " + std::to_string(i) : token;
+        events += "\"}}]}\n\n";
+      }
+      return FakeEngine::Response{200, events};
+    });
+    return ends(vllm, outcome);
+  };
+  EXPECT_TRUE(ends_after("!", Outcome::Nonsense));
+  EXPECT_TRUE(ends_after("", Outcome::BadBody));
+}
+
 TEST_F(CanaryFaults, ALoopThatTheSecondQuestionDoesNotConfirmPasses) {
   Node& vllm = node("vllm", "ready");
   vllm.on(kChatRoute, [](const FakeEngine::Request& request) {
