@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "core/health/agreement.h"
+#include "core/health/diagnoses.h"
 #include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
@@ -32,6 +33,11 @@
 namespace fettle::core {
 namespace node_text {
 namespace {
+
+/// Most requests of its service fail, whatever its own verdict says.
+bool has_outage(const State& state, const NodeState& node) {
+  return outage_began(state, node.service).ms != 0;
+}
 
 using enum AlertPart::Rank;
 
@@ -136,6 +142,7 @@ std::string state_sentence(const State& state, const Incident& incident, const N
   if (is_stalled(node)) {
     return name + " is stalled" + out + ": it hangs, or writes a long response.";
   }
+  if (node.busy && is_only && has_outage(state, node)) return "Its probes time out.";
   if (node.busy) return name + " is busy: its probes time out, but it responds to requests.";
   if (node.verdict == Verdict::Degraded) {
     return name + " is degraded" + out + ": " + as_sentence(cause_of(state, node));
@@ -234,6 +241,8 @@ std::vector<AlertPart> act_parts(const State& state, const Incident& incident, c
     advice = remedy(state, incident, spec);
   } else if (next.text.empty() && may_be_slow(node)) {
     advice = slow_restart_outlook(state, incident.node);
+  } else if (next.text.empty() && node.cause != Outcome::Asleep && has_outage(state, node)) {
+    advice = "No repair is due yet. To do: check its load and its log.";
   } else if (next.text.empty() && node.cause != Outcome::Asleep) {
     const bool may_restart =
         !only_observes(state, node.service) && !why_no_own_restart(state, incident.node);

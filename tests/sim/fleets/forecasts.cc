@@ -81,7 +81,11 @@ void Forecasts::check() {
           forecast.text.contains("unless it makes progress") && !node.stands();
       const bool recovered = forecast.text.contains("unless it recovers") && node.listens() &&
                              !node.is_starting() && node.fault() == Fault::None;
-      if (node.is_sound() || made_progress || recovered) forecast.broken_at = core::kNever;
+      const bool has_started =
+          forecast.text.contains("unless it starts by itself") &&
+          (node.is_starting() || (node.listens() && node.fault() == Fault::None));
+      if (node.is_sound() || made_progress || recovered || has_started)
+        forecast.broken_at = core::kNever;
     }
     if (play_.now() < forecast.broken_at) continue;
     forecast.broken_at = core::kNever;

@@ -143,7 +143,10 @@ void Promises::delivered(const core::Alert& alert, const std::string& title) {
 void Promises::check_parts_alert(const core::Alert& alert) {
   const Scenario& scenario = play_.scenario;
   const Node& head = *nodes_.front();
-  if (head.worker()->is_off() && !alert.text.contains(member_name(kWorkersHost)))
+  // A warning of slowness leaves minutes after its cause, so it can be about the time before.
+  const bool is_of_slowness =
+      alert.severity == core::Severity::Warning && alert.text.contains("three times slower");
+  if (head.worker()->is_off() && !is_of_slowness && !alert.text.contains(member_name(kWorkersHost)))
     play_.violate("told: an alert does not name the host that is off: " + alert.text);
   if (head.worker()->is_off() && alert.text.contains("still serves"))
     play_.violate("no false green: a host of the node is off: " + alert.text);

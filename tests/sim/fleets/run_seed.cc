@@ -62,6 +62,8 @@ void play_behind_fettle(Play& play) {
   const Users users(play, site.gateways(), promises);
   run_until(play, [&] { return users.are_done() && site.is_settled(); });
   run_for(play, kAftermath);
+  // The fault may have come only meanwhile.
+  if (play.scenario.parts) run_until(play, [&] { return site.is_settled(); });
 }
 
 void trace_tally(const Play& play) {

@@ -248,7 +248,9 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
   const Time since =
       node.unfit_since.ns == 0 && state.level >= kGateOneStory ? node.verdict_at : node.unfit_since;
-  Time at = since + patience.length;
+  // Each observer counts from its own first sign, and the verdict has waited for enough of them.
+  const bool is_voted = state.level >= kGateOneStory && node.observers.size() > 1;
+  Time at = (is_voted ? std::max(since, node.verdict_at) : since) + patience.length;
   const bool by_timer =
       state.level >= kGateOneStory && std::string_view(patience.key) == "hang_after";
   // Nodes that fail together are repaired later, and one at a time.
@@ -330,7 +332,7 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
         return of_long_start(state, node, hold.until);
       if (const auto parts = supervisors_hold(state, name); parts && parts->until == hold.until)
         return of_idle_start(state, node, hold.until)
-            .value_or(NextAct{What::Repair, hold.until, then + ", unless it recovers."});
+            .value_or(NextAct{What::Repair, hold.until, then + ", unless it starts by itself."});
       return {What::Repair, hold.until, then + ", unless it makes progress.",
               patience_with(state, *find_service(state.spec, node.service), node).key};
     case Rule::LastAnswers:
