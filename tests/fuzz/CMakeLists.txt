@@ -16,7 +16,7 @@ if(FETTLE_SANITIZE STREQUAL "fuzzer")
     directors/traefik/service_file.cc lib/group/wire.cc lib/io/loop/files.cc
     lib/io/clients/container_answers.cc lib/io/clients/smtp_reply.cc lib/io/net/frame.cc
     gateway/protocol/json_lines.cc gateway/relay/http_reader.cc gateway/relay/http_writer.cc
-    actions/error_line.cc actions/log_errors.cc actions/log_line.cc lib/core/model/error_text.cc
+    actions/error_line.cc actions/log_errors.cc actions/log_line.cc
     actions/evidence_text.cc probes/host/kernel_record.cc probes/slots/parse_slots.cc
     directors/files/roster_containers.cc lib/spec/edit/yaml_edit.cc lib/io/host/drm_usage.cc
     cli/setup/signs.cc lib/io/host/log_lines.cc probes/canary/own_request.cc actions/container_log.cc
@@ -24,6 +24,7 @@ if(FETTLE_SANITIZE STREQUAL "fuzzer")
     cli/setup/override/compose_model.cc cli/setup/override/container_command.cc
     cli/setup/override/container_settings.cc cli/setup/override/relocate.cc
     lib/io/host/process_stat.cc lib/io/host/start_record.cc
+    cli/setup/listeners.cc lib/io/host/proc_files.cc
     probes/completion.cc probes/counters.cc probes/engine_json.cc)
   list(TRANSFORM parsers PREPEND ${CMAKE_SOURCE_DIR}/)
   file(GLOB formats CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gateway/formats/*.cc)
