@@ -115,7 +115,11 @@ class KnownCommand {
       return refusal("the engine's port `" + port + "` is no number from 1 to 65535.");
     FETTLE_TRY(const Words ips, ips_of(hosts));
     std::vector<core::Address> all;
-    for (const std::string& ip : ips) all.push_back({ip, parsed->port});
+    for (const std::string& ip : ips) {
+      all.push_back({ip, parsed->port});
+      if (core::parse_address(to_string(all.back())) != all.back())
+        return refusal("the engine's host `" + ip + "` is no address that the gateway can take.");
+    }
     return all;
   }
 

@@ -52,6 +52,7 @@ bool has_changed(const StartRecord& good, const StartRecord& now, const std::str
       good.facts.at(key) != now.facts.at(key))
     return true;
   return std::ranges::any_of(good.files, [&](const StartRecord::File& before) {
+    if (std::ranges::find(now.files, before) != now.files.end()) return false;
     const auto after = std::ranges::find(now.files, before.path, &StartRecord::File::path);
     return before.role == key && after != now.files.end() && !before.stamp.empty() &&
            !after->stamp.empty() && before.stamp != after->stamp;
