@@ -64,6 +64,10 @@ std::string about_fettled_unit(const std::string& properties) {
 }
 
 std::string about_stopped_fettled(const spec::MemberFile& configuration) {
+  if (access(kUninstalledMark, F_OK) == 0) {
+    return "Fettle was uninstalled, so it watches no engine on this host.\n"
+           "To set it up again: sudo fettle setup --in-place";
+  }
   const auto properties =
       run_system_program({"systemctl", "show", "fettled", "-p",
                           "LoadState,ActiveState,Result,ExecMainStatus,ExecMainExitTimestamp"});

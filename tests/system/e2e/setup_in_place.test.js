@@ -223,6 +223,7 @@ test('real engines keep their addresses', { skip: skipReal, timeout: 600000 }, (
 
   await t.test('uninstall gives each its address back, also a stopped one, and after a reboot', async () => {
     await sh('fettle stop ollama; fettle uninstall --yes');
+    assert.match(await sh('fettle status 2>&1 || true'), /Fettle was uninstalled[^]*fettle setup --in-place/);
     await allServe(false, 'newer');
     await host.reboot();
     await allServe(false, 'newer');
