@@ -167,7 +167,7 @@ ActivityNeeds Signals::processes(const std::string& service, Sample& sample) {
   const WorkFacts work = record.work();
   for (ProcessSample& one : sample.processes) {
     one.work = work;
-    one.requests_run = work.runs;
+    one.requests_run = work.runs || work.waits_since != kNever;  // at any load balancer
     one.served_at = work.served_at;
   }
   return (node.activity ? *node.activity : node.activity.emplace(record)).read(sample);

@@ -5,6 +5,10 @@
 namespace fettle::core {
 namespace {
 
+/// The gateway's estimate for large prompts is generous. It outweighs a probe that finds a stall
+/// only for so long, or the alert would come late.
+constexpr Duration kPromptExcusesFor = std::chrono::seconds(75);
+
 /// A proxy is idle while its engine works. Without a canary, only a pile of requests can tell.
 bool processes_rest(const WorkRecord& node, Time now) {
   const ProcessActivity& activity = node.activity;
@@ -40,7 +44,10 @@ std::optional<Standstill::Finding> Standstill::follow(const ServiceRecord& servi
   found.silent_for = now - since_;
   const Duration hang_after = service.balancer().hang_after;
   const auto& stalled = service.balancer().stalled;
-  const bool is_stalled = stalled ? stalled->contains(name) : node.has_counters(now);
+  const bool may_read_prompt =
+      stalled && (found.silent_for < kPromptExcusesFor || node.probes.stall_found_at <= since_);
+  const bool is_stalled =
+      (stalled && stalled->contains(name)) || (node.has_counters(now) && !may_read_prompt);
   found.hangs = is_stalled || !node.probes.blocked.empty() || found.silent_for >= hang_after;
   found.is_hopeless = is_hopeless(node, hang_after, now);
   const bool first_still_runs =

@@ -25,7 +25,8 @@ void append_reading(std::deque<Reading>& readings, const Reading& newest) {
 
 }  // namespace
 
-void NodeConditions::take(const Question& question, const Sample& sample) {
+void NodeConditions::take(const Question& question, const Sample& sample,
+                          const std::set<ActivitySign>& workers) {
   if (question.from == From::Director) {
     if (!sample.running) return balancer_.clear();
     const auto running = static_cast<double>(*sample.running);
@@ -33,7 +34,7 @@ void NodeConditions::take(const Question& question, const Sample& sample) {
       append_reading(balancer_, {sample.at, running});
     }
   } else if (question == kProcess) {
-    take_process(sample);
+    take_process(sample, workers);
   } else if (const auto counters = EngineCounters::in(sample.readings);
              is_progress(question) && counters.running) {
     // An engine may respond only after its present step, so the end of the probe counts.
@@ -41,13 +42,15 @@ void NodeConditions::take(const Question& question, const Sample& sample) {
   }
 }
 
-void NodeConditions::take_process(const Sample& sample) {
+void NodeConditions::take_process(const Sample& sample, const std::set<ActivitySign>& workers) {
   constexpr double kRestsBelowCores = 0.1;
   const Values& readings = sample.readings;
   const auto flag = [&](const char* name) { return reading_in<bool>(readings, name) == true; };
   const auto gpu = reading_in<std::string>(readings, "gpu");
   const auto cores = reading_in<double>(readings, "cpu");
   Host host{sample.at, reading_in<double>(readings, kContention)};
+  if (workers.contains(ActivitySign::CpuNeighbour)) host.other = HostCause::CpuNeighbour;
+  if (workers.contains(ActivitySign::GpuNeighbour)) host.other = HostCause::GpuNeighbour;
   if (gpu != "none" && flag(kGpuContended)) host.other = HostCause::GpuNeighbour;
   if (gpu != "none" && flag(kGpuHot)) host.other = HostCause::Heat;
   if (flag(kPreparing)) host.other = HostCause::Loading;

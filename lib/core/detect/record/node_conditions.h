@@ -5,7 +5,9 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <set>
 
+#include "core/model/activity.h"
 #include "core/model/sample.h"
 
 namespace fettle::core {
@@ -32,8 +34,9 @@ class NodeConditions {
     Time to;
   };
 
-  /// A sample of any probe but the canary.
-  void take(const Question& question, const Sample& sample);
+  /// A sample of any probe but the canary. `workers`: the signs of its parts on other hosts.
+  void take(const Question& question, const Sample& sample,
+            const std::set<ActivitySign>& workers = {});
 
   /// The most requests that ran beside a canary. Nothing: that is not known.
   [[nodiscard]] std::optional<double> load(Span canary) const;
@@ -58,7 +61,7 @@ class NodeConditions {
     HostCause other = HostCause::None;
   };
 
-  void take_process(const Sample& sample);
+  void take_process(const Sample& sample, const std::set<ActivitySign>& workers);
   [[nodiscard]] std::optional<double> most_at_balancer(Span span) const;
 
   std::deque<Count> gauges_;    // the engine's own, which include a canary

@@ -27,6 +27,7 @@ class OtherParts {
   [[nodiscard]] PartsWatch::Role role() const { return heard_.role; }
   /// activity() covers all other hosts. The parts of a lost one count as idle.
   [[nodiscard]] bool is_complete() const { return heard_.is_complete; }
+  [[nodiscard]] const std::set<ActivitySign>& signs() const { return heard_.signs; }
   [[nodiscard]] RemoteActivity activity(Time now) const;
   /// PartReport::served_with.
   [[nodiscard]] const PartLives& served_with() const { return served_with_; }

@@ -30,6 +30,7 @@ struct ProbeRecord {
   std::set<std::string> blocked;            // of those: they time out now
   std::set<std::string> failing;            // probes whose newest sample did not pass
 
+  Time stall_found_at;  // a probe last found that the counters stand with work
   Time canary_passed_at;
   bool canary_fails = false;      // it has passed before
   bool canary_timed_out = false;  // the newest one

@@ -51,8 +51,9 @@ void ServiceRecord::probed(const Sample& sample, Outcome counted) {
   WorkRecord* node = nodes.find(sample.node);
   if (node == nullptr) return;
   if (sample.readings.contains(kBypassed)) node->bypassed_until = sample.at + kBypassLastsFor;
-  if (!sample.canary && sample.from != From::Each) return;
   ProbeRecord& probes = node->probes;
+  if (counted == Outcome::NoProgress) probes.stall_found_at = sample.at + sample.latency;
+  if (!sample.canary && sample.from != From::Each) return;
   if (!sample.canary) {
     probes.count_health(sample, counted, node->balancer.running > 0);
   } else if (counted != Outcome::CannotProbe && counted != Outcome::Nothing) {

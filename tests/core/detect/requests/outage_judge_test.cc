@@ -115,6 +115,17 @@ TEST(Outage, AtTheGatewayRequestsThatWaitCountOnlyAtAStalledNode) {
   EXPECT_TRUE(within(hung.until_change(minutes(5)), 45, 60));
 }
 
+TEST(Outage, AStallThatAProbeFindsOutweighsTheGatewaysEstimateAfter75Seconds) {
+  Site site;
+  site.look.rescues = true;
+  site.begin("a", 5);
+  const int took = site.until_change(minutes(5), [&] {
+    site.record().probed({.node = "a", .probe = "progress", .at = site.now, .from = From::Turn},
+                         Outcome::NoProgress);
+  });
+  EXPECT_TRUE(within(took, 75, 90));
+}
+
 TEST(Outage, AFrozenServerWithoutCountersShowsByAHealthPathThatUsuallyResponds) {
   for (const bool responds_beside_work : {true, false}) {
     Site site;

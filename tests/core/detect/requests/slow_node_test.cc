@@ -196,6 +196,16 @@ TEST_F(SlowNode, ACauseOnItsHostIsNamedInstead) {
   }
 }
 
+TEST_F(SlowNode, ACauseOnTheHostOfAWorkerIsNamedToo) {
+  Watch watch{.service = "chat", .node = "a"};
+  watch.other_parts = {.role = PartsWatch::Role::Head, .signs = {ActivitySign::CpuNeighbour}};
+  signals.watch({watch});
+  slower = 10;
+  live(10min);
+  EXPECT_FALSE(ever_asked);
+  EXPECT_TRUE(warning().contains("wait for a CPU")) << warning();
+}
+
 TEST_F(SlowNode, RequestsThatPileUpDoNotEndTheWarning) {
   slower = 9;
   live(1min);
