@@ -73,6 +73,8 @@ class Node {
   void start_on_order();
   /// Null unless the node has two parts.
   [[nodiscard]] Node* worker() const { return worker_.get(); }
+  /// The head of llama.cpp leaves all computing to its worker.
+  [[nodiscard]] bool only_relays() const { return worker_ && !scenario_.is_vllm(); }
   [[nodiscard]] bool is_stopped() const { return stays_stopped_ && !has_job_; }
   [[nodiscard]] bool is_off() const { return is_off_; }
   [[nodiscard]] std::uint64_t boots() const { return boots_; }
@@ -200,8 +202,6 @@ class Node {
   void lose_worker();
   /// The engine stands, because the other part does or is gone.
   void wait_for_peer();
-  /// The head of llama.cpp leaves all computing to its worker.
-  [[nodiscard]] bool only_relays() const { return worker_ && !scenario_.is_vllm(); }
   [[nodiscard]] bool is_faulty_part() const {
     return !scenario_.parts || scenario_.parts->worker_fails == (head_ != nullptr);
   }

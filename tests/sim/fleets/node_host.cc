@@ -24,7 +24,8 @@ double Node::cpu_slowdown() const {
   const auto factor = [now = play_.clock.now()](const BusySpell& spell) {
     return now >= spell.from && now < spell.until ? spell.slowdown : 1;
   };
-  return std::max(factor(scenario_.busy_host), index_ == 0 ? factor(scenario_.busy_first_node) : 1);
+  const bool is_of_first = index_ == 0 || head_ != nullptr;
+  return std::max(factor(scenario_.busy_host), is_of_first ? factor(scenario_.busy_first_node) : 1);
 }
 
 void Node::follow_busy_spells() {

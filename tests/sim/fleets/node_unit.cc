@@ -57,9 +57,10 @@ void Node::restart() {
   after(stands() && scenario_.ignores_stop ? kStopTimeout : kStopTakes, [this] { kill(); });
 }
 
+/// A stop also cancels the start that `Restart=` has planned.
 void Node::stop() {
   stays_stopped_ = true;
-  restart();
+  has_process() ? restart() : kill();
 }
 
 void Node::start_on_order() {

@@ -106,7 +106,7 @@ RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
   // The time of a busy node counts from when the CPUs are free.
   if (scenario.sees_processes && shows_step && node.only_writes() && !is_idle &&
       !node.has_neighbour())
-    return limit_of_spin();
+    return limit_of_spin(node);
   if (scenario.sees_processes && is_idle) {
     return {"an idle hang", seconds(40) + kReactsWithin};
   }
@@ -115,9 +115,12 @@ RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
   return {"a hang", kTwoCanaries + minutes(10) + kReactsWithin};
 }
 
-RepairTimes::Limit RepairTimes::limit_of_spin() const {
+RepairTimes::Limit RepairTimes::limit_of_spin(const Node& node) const {
   const Scenario& scenario = play_.scenario;
-  if (scenario.spins_without_gpu) return {"a spin beside an idle GPU", minutes(2) + kReactsWithin};
+  // A head that only relays has no GPU, and its worker gets no work.
+  const bool starves_worker = node.only_relays() && !scenario.parts->worker_fails;
+  if (scenario.spins_without_gpu || (starves_worker && scenario.has_gpu()))
+    return {"a spin beside an idle GPU", minutes(2) + kReactsWithin};
   const bool is_unclear = scenario.hides_gpu_owner() || scenario.host == HostKind::UnreadableLoad ||
                           scenario.host == HostKind::SharedGpu;
   return {"a hang in a response", is_unclear ? seconds(130) : seconds(40) + kReactsWithin};

@@ -37,7 +37,7 @@ class RepairTimes {
   [[nodiscard]] std::optional<Limit> limit_of(const Node& node) const;
   [[nodiscard]] std::optional<Limit> limit_of_parts(const Node& head) const;
   [[nodiscard]] Limit limit_of_hang(const Node& node) const;
-  [[nodiscard]] Limit limit_of_spin() const;
+  [[nodiscard]] Limit limit_of_spin(const Node& node) const;
   [[nodiscard]] Limit limit_of_spinning_start() const;
   [[nodiscard]] std::optional<Limit> limit_of_exit(const Node& node) const;
   [[nodiscard]] std::optional<Limit> limit_of_slowness(const Node& node) const;

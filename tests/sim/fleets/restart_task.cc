@@ -45,8 +45,10 @@ RestartTask::RestartTask(Play& play, Node& node, Promises& promises, const core:
 std::optional<core::TaskResult> RestartTask::poll() {
   using Ask = core::UnitWork::Ask;
   if (play_.now() >= deadline_) return work_.late();
-  if (order_.what != core::UnitOrder::What::Check) promises_.repairs(name_);
   const core::UnitWork::Next next = work_.heard(play_.now(), node_.unit_facts());
+  // As on one host, a restart that systemd has just made counts as the announced one.
+  const bool is_fresh = next.answer && core::flag_option(next.answer->output, "fresh");
+  if (order_.what != core::UnitOrder::What::Check || is_fresh) promises_.repairs(name_);
   if (next.answer) return next.answer;
   if (next.ask == Ask::Kill) node_.kill();
   const bool starts = next.ask == Ask::Start || next.ask == Ask::Restart;
