@@ -11,14 +11,6 @@
 namespace fettle::core {
 namespace {
 
-/// Null: the service has no outage, or only some of its nodes are still down.
-const Incident* standing_outage(const State& state, const std::string& service) {
-  const auto id = state.outages.find(service);
-  if (id == state.outages.end() || !state.incidents.contains(id->second)) return nullptr;
-  const Incident& outage = state.incidents.at(id->second);
-  return !outage.resolved_at && outage.verdict == Verdict::Down ? &outage : nullptr;
-}
-
 Diagnosis best_of_observers(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   // A restart makes probes fail too, with errors that explain nothing.
@@ -66,6 +58,13 @@ bool is_searched(const State& state, const std::string& name) {
 
 bool needs_diagnosis(const State& state, const NodeState& node) {
   return state.level >= kGateDiagnosis && is_bad(node.verdict) && !is_planned_stop(node);
+}
+
+const Incident* standing_outage(const State& state, const std::string& service) {
+  const auto id = state.outages.find(service);
+  if (id == state.outages.end() || !state.incidents.contains(id->second)) return nullptr;
+  const Incident& outage = state.incidents.at(id->second);
+  return !outage.resolved_at && outage.verdict == Verdict::Down ? &outage : nullptr;
 }
 
 WallTime outage_began(const State& state, const std::string& service) {

@@ -14,6 +14,8 @@ inline constexpr Duration kDiagnosisWithin = std::chrono::seconds(10);
 
 /// Watch::has_fault.
 bool needs_diagnosis(const State& state, const NodeState& node);
+/// Null: the service has no outage, or only some of its nodes are still down.
+const Incident* standing_outage(const State& state, const std::string& service);
 /// Watch::outage_at.
 WallTime outage_began(const State& state, const std::string& service);
 

@@ -296,6 +296,14 @@ bool may_be_loading(const State& state, const NodeState& node) {
   if (state.level < kGateProofOfHang || service == nullptr) return false;
   if (is_convicted(node)) return node.convicted == Conviction::Unavailable;
   if (answer_to(node, node.cause_of).verdict == Verdict::Healthy) return true;
+  // Observers do not all see the end of a start at the same moment.
+  const auto sees_it_pass = [&](const std::string& observer) {
+    const ClassOpinion* said = said_by(node, observer, node.cause_of);
+    return said != nullptr && said->grade == Verdict::Healthy;
+  };
+  if (state.level >= kGateParts && node.start.phase == NodeStart::Phase::Loading &&
+      node.cause_of.from == From::Each && std::ranges::any_of(node.observers, sees_it_pass))
+    return true;
   const bool has_passed = state.level >= kGateNoDeadEnd &&
                           quorum_finds(state, *service, node, node.cause_of, &Findings::has_served);
   return says_503(state, *service, node) && !has_passed && !node.start.served;

@@ -3,11 +3,13 @@
 #include <algorithm>
 
 #include "core/health/host_reports.h"
+#include "core/health/incidents.h"
 #include "core/health/outage_reports.h"
 #include "core/health/outages.h"
 #include "core/paging/cause_text.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
+#include "core/state/hold.h"
 #include "core/state/in_place.h"
 
 namespace fettle::core {
@@ -22,13 +24,25 @@ bool outlasts_restarts(const State& state, const Incident& incident) {
          mender_of(state, incident) == Mender::Both;
 }
 
+/// A node that an operator keeps out of traffic uses up the limit, so the wait does not end by
+/// itself.
+bool waits_for_operator(const State& state, const std::string& service, const NextAct& next) {
+  if (next.key != to_string(Rule::MaxIsolated) && next.key != to_string(Rule::MinHealthy))
+    return false;
+  return std::ranges::any_of(find_service(state.spec, service)->nodes, [&](const NodeSpec& peer) {
+    return kept_out_by_person(state.nodes.at(peer.name));
+  });
+}
+
 AlertTask task_for_node(const State& state, const Incident& incident) {
   using What = NextAct::What;
   const NodeState& node = state.nodes.at(incident.node);
   const NextAct next = next_act(state, incident.node);
   if (next.what == What::Operator) return AlertTask::Needed;
+  if (crash_loop(incident) && has_advice(state, incident)) return AlertTask::Needed;
   if (next.what == What::Return) return AlertTask::Repairing;
-  if (outlasts_restarts(state, incident)) return AlertTask::Needed;
+  if (outlasts_restarts(state, incident) || waits_for_operator(state, node.service, next))
+    return AlertTask::Needed;
   if (next.what == What::Nothing) return AlertTask::None;
   // An overload, or one long request, has only made it look stalled.
   if (is_slowness(incident.cause) && node.verdict != Verdict::Down &&

@@ -92,6 +92,7 @@ std::string headline_of(const State& state, const AlertSubject& subject) {
 
 std::string title_of(const State& state, const Alert& alert) {
   using namespace alert_title;
+  if (!alert.title.empty()) return alert.title;
   const auto first = alert.incidents.empty() ? state.incidents.end()
                                              : state.incidents.find(alert.incidents.front());
   std::string headline =
@@ -104,9 +105,6 @@ std::string title_of(const State& state, const Alert& alert) {
     task = task_of(state, subject);
     if (std::string found = headline_of(state, subject); !found.empty()) headline = found;
   }
-  // The text dates from when the alert was queued. If the node has changed since, the text wins.
-  if (alert.text.contains("To do:")) task = std::max(task, AlertTask::None);
-  if (alert.text.contains("Nothing to do now")) task = AlertTask::Repairing;
   if (task == AlertTask::Repairing) return headline + ": Fettle is repairing it";
   const bool is_needed = task == AlertTask::Needed || alert.severity == Severity::Critical;
   return headline + (is_needed ? ": action needed" : ": warning");

@@ -61,6 +61,12 @@ std::string cause_text(const State& state, const Incident& incident) {
   return advice.empty() ? cause_text(incident.diagnosis) : advice;
 }
 
+bool has_advice(const State& state, const Incident& incident) {
+  if (cause_text(state, incident).empty()) return false;
+  return !diagnosis_of(state, incident).advice.empty() ||
+         (incident.node.empty() && !reported_outage_advice(state, incident.service).empty());
+}
+
 std::string cause_text(const Diagnosis& found) {
   const std::string& quoted = found.may_be_quoted() ? found.line : found.probe_error;
   const bool is_withheld = !found.may_be_quoted() && !found.line.empty() && found.advice.empty();

@@ -13,6 +13,8 @@ Diagnosis diagnosis_of(const State& state, const Incident& incident);
 std::string cause_text(const Diagnosis& found);
 /// The same for an alert. An outage in which no node serves has none, since its nodes have theirs.
 std::string cause_text(const State& state, const Incident& incident);
+/// That text says what to do.
+bool has_advice(const State& state, const Incident& incident);
 
 /// An error that may hold a user's text, to append to the alert. Empty without `quote_logs`.
 std::string private_quotation(const State& state, const Alert& alert);

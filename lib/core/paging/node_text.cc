@@ -36,7 +36,7 @@ namespace {
 
 /// Most requests of its service fail, whatever its own verdict says.
 bool has_outage(const State& state, const NodeState& node) {
-  return outage_began(state, node.service).ms != 0;
+  return standing_outage(state, node.service) != nullptr;
 }
 
 using enum AlertPart::Rank;

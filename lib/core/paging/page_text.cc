@@ -226,9 +226,8 @@ std::string advice_without_fault(const State& state, const Incident& outage) {
     return (only != nullptr ? "It" : due->name) + " is idle, although it has work. " +
            next_act(state, due->name).text;
   }
-  const bool has_advice = cause_text(state, outage).contains("To do: ");
   std::string log = only != nullptr ? log_sentence(state, *only, false) : "";
-  if (has_advice) return log;
+  if (has_advice(state, outage)) return log;
   if (only != nullptr) return "Its probes pass, so no repair is due. To do: find the cause. " + log;
   return "No node fails its probes, so no repair is due. To do: see which requests fail, and "
          "where, with `fettle requests`.";
@@ -334,9 +333,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
   // The evidence is in the node's incident.
   if (subject.troubles.empty() && !subject.nodes.empty()) main = subject.nodes.front()->id;
   parts.push_back(more_in(main));
-  const bool recurs =
-      std::ranges::any_of(subject.nodes, [](const Incident* one) { return crash_loop(*one); });
-  if (task_of(state, subject) == AlertTask::Repairing && !recurs) defer_advice(parts);
+  if (task_of(state, subject) == AlertTask::Repairing) defer_advice(parts);
   return fit_alert(std::move(parts));
 }
 

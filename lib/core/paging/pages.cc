@@ -17,6 +17,7 @@
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
+#include "core/paging/alert_title.h"
 #include "core/paging/bridged.h"
 #include "core/paging/cause_text.h"
 #include "core/paging/follow_up.h"
@@ -336,6 +337,8 @@ Alert message_without_text(const State& state, IncidentId page, AlertStatus stat
       if (alert.runs.size() < kShownRunsMax) alert.runs.push_back(run);
     }
   }
+  // The node may change before the alert is sent, and the title must not contradict the text.
+  if (state.level >= kGatePlainAlerts) alert.title = title_of(state, alert);
   return alert;
 }
 

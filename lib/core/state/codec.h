@@ -185,6 +185,7 @@ void fields(Archive& ar, Alert& v) {
   prose(ar, v.text);
   ar(v.runs, v.at, v.sender, v.last_sender, v.due, v.attempt, v.not_sent, v.refused, v.unanswered,
      v.receivers, v.alarm, v.purpose);
+  if (ar.level >= kGatePlainAlerts) prose(ar, v.title);
 }
 template <typename Archive>
 void fields(Archive& ar, DeafReceiver& v) {

@@ -107,6 +107,7 @@ struct Alert {
   std::optional<IncidentId> page;  // whose message it is; nullopt: of none
   std::vector<IncidentId> incidents;
   std::string text;
+  std::string title;  // from the same moment as the text; empty: title_of() makes one
   std::vector<RunId> runs;
   WallTime at;
 

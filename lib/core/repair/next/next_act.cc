@@ -251,6 +251,10 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   // Each observer counts from its own first sign, and the verdict has waited for enough of them.
   const bool is_voted = state.level >= kGateOneStory && node.observers.size() > 1;
   Time at = (is_voted ? std::max(since, node.verdict_at) : since) + patience.length;
+  // llama.cpp serves its counters between two steps, so the deciding reading may time out.
+  const auto probe = std::ranges::find(service.probes, kProgress, &ProbeSpec::question);
+  if (state.level >= kGatePlainAlerts && is_voted && probe != service.probes.end())
+    at = at + probe->timeout;
   const bool by_timer =
       state.level >= kGateOneStory && std::string_view(patience.key) == "hang_after";
   // Nodes that fail together are repaired later, and one at a time.
@@ -288,9 +292,12 @@ NextAct of_back_off(const State& state, const NodeState& node, Time at) {
   const Incident& incident = state.incidents.at(node.incident.value());
   const std::string time = time_of(state, at);
   if (keeps_trying(state, incident)) {
+    // Parts are not stopped while a start by their own supervisors advances.
+    const bool may_start = has_several_parts(state, *spec_of(state, incident.node));
     return {What::Repair, at,
             std::to_string(failed_restarts(incident)) +
-                " restarts did not help. Fettle tries again at " + time + ".",
+                " restarts did not help. Fettle tries again at " + time +
+                (may_start ? ", unless it starts by itself." : "."),
             "keep_trying"};
   }
   const std::string then = "Fettle restarts it at " + time;
