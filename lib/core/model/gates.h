@@ -153,7 +153,7 @@ inline constexpr std::uint32_t kGateScriptsInStarts = 6;
 /// `judge_by_work`, and a probe's `queue`. An `http` probe that posts is a canary.
 inline constexpr std::uint32_t kGateAnyServer = 6;
 
-// Level 7: it has no release yet.
+// Level 7: release 0.7.0.
 /// A node's activity can say that only some of its GPUs work (model/activity.h).
 inline constexpr std::uint32_t kGateSomeGpusWork = 7;
 /// A canary whose stream fails degrades a node, also if it has never passed (health/canaries.h).
