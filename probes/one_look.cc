@@ -29,9 +29,22 @@ OneLook::OneLook(core::Address address, ProbeContext& context, std::function<voi
     : address_(std::move(address)),
       context_(context),
       hang_up_(std::move(hang_up)),
-      timer_(context.loop) {}
+      timer_(context.loop),
+      closing_(context.loop),
+      all_(context.looks),
+      entry_(all_->emplace(address_, this)) {}
 
-OneLook::~OneLook() { *lookup_ = -1; }
+OneLook::~OneLook() {
+  *lookup_ = -1;
+  all_->erase(entry_);
+}
+
+/// A crash resets the connection within the delay, and the probe reports that instead.
+void OneLook::port_has_closed() {
+  constexpr core::Duration kDelay = std::chrono::seconds(1);
+  if (done_ == nullptr || answered_ || closing_.active() || !connected_ || !connected_()) return;
+  closing_.start(kDelay, [this] { answer(core::Outcome::Nothing, "its port has closed"); });
+}
 
 void OneLook::begin(core::Duration timeout, Probe::Done done, Ask ask) {
   done_ = std::move(done);
@@ -84,6 +97,11 @@ void OneLook::answer(core::Outcome outcome, const std::string& detail, core::Val
   ++*lookup_;  // one that is still under way is for nobody
   unconnected_ = outcome == core::Outcome::Timeout && !(connected_ && connected_());
   hang_up_();
+  closing_.stop();
+  if (outcome == core::Outcome::Refused) {
+    const auto [first, last] = all_->equal_range(address_);
+    for (auto other = first; other != last; ++other) other->second->port_has_closed();
+  }
   if (asking_) {  // nobody is answered from within
     return timer_.start(core::Duration{0}, [=, this] { tell(outcome, detail, readings); });
   }

@@ -1,5 +1,8 @@
 // OneLook: what every probe repeats, as a member of it: the way to its node's address, one deadline
 // for the whole look, one answer, and silence after it. Destroying it ends the look silently.
+//
+// A request is also closed a second after any probe has found its node's port closed. A llama.cpp
+// that is told to stop closes its port, drops its work, and exits only once each client has left.
 #pragma once
 
 #include <functional>
@@ -42,6 +45,7 @@ class OneLook {
 
  private:
   void tell(core::Outcome outcome, const std::string& detail, core::Values readings);
+  void port_has_closed();
   void resolve(core::Duration timeout, Ask ask);
   void asks(const io::SockAddress& at, core::Duration timeout, const Ask& ask);
 
@@ -50,6 +54,9 @@ class OneLook {
   std::function<void()> hang_up_;
   std::function<bool()> connected_;
   io::Timer timer_;
+  io::Timer closing_;
+  std::shared_ptr<LooksByAddress> all_;
+  LooksByAddress::iterator entry_;
   Probe::Done done_;
   core::Time began_;
   core::ProbeCause cause_;

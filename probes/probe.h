@@ -89,6 +89,8 @@ struct Target {
 using Secrets = std::function<Result<std::string>(const std::string& name)>;
 
 class HostContext;
+class OneLook;
+using LooksByAddress = std::multimap<core::Address, OneLook*>;
 
 /// What probes need of the member that runs them; outlives them.
 struct ProbeContext {
@@ -111,6 +113,8 @@ struct ProbeContext {
   std::shared_ptr<const core::WorkRecords> records = std::make_shared<core::WorkRecords>();
   /// Not set: no results are compared.
   std::function<core::AgreementHints(const std::string& node)> agreement{};
+  /// Shared by all probes of a member. Each OneLook is listed while it exists.
+  std::shared_ptr<LooksByAddress> looks = std::make_shared<LooksByAddress>();
 };
 
 /// What the end of a connection says of the node, or of ourselves.

@@ -74,6 +74,9 @@ class BadServer {
       }
     }
 
+    /// The server refuses new connections from now on.
+    void close_port() const { shutdown(server_.fd_, SHUT_RDWR); }
+
     /// For what speaks another protocol over it, with blocking calls. -1 once the test is over.
     int fd() const { return server_.over_ ? -1 : fd_; }
 

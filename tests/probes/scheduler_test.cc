@@ -199,5 +199,19 @@ TEST_F(Schedule, AKeptConnectionThatClosesMakesEveryProbeOfTheNodeLook) {
   EXPECT_EQ(seen_["http"][0].outcome, Outcome::Pass);
 }
 
+TEST_F(Schedule, ARequestDoesNotKeepAServerFromExitingOnceItsPortHasClosed) {
+  BadServer server([](BadServer::Peer& peer, int) {
+    if (!peer.hear()) return;
+    peer.close_port();
+    peer.hold();
+  });
+  core::ProbeSpec waits = probe("http", milliseconds(50));
+  waits.timeout = seconds(20);
+  run(server.port(), {waits, probe("tcp", milliseconds(50))},
+      [this] { return !seen_["http"].empty(); });
+  EXPECT_EQ(seen_["http"][0].outcome, Outcome::Nothing);
+  EXPECT_EQ(seen_["http"][0].detail, "its port has closed");
+}
+
 }  // namespace
 }  // namespace fettle::probes::scheduler_test
