@@ -449,6 +449,20 @@ TEST(GatewayFailure, TheOnlyServerGetsARescueOnlyOnceACheckHasPassedAfterItsDeat
   }
 }
 
+TEST(GatewayFailure, ADeathThatAnnouncesNoExitAlsoCallsForACheckBeforeTheRescue) {
+  Rig gateway({"a"});
+  const Client& client = begun(gateway);
+  gateway.health["a"] = Rig::Health::Failing;
+  gateway.calls.back().write("data: {\"error\":\"model runner has unexpectedly stopped\"}\n\n");
+  gateway.pass(kCheckGap + kTick);
+  ASSERT_EQ(gateway.calls.size(), 1U);
+  gateway.health["a"] = Rig::Health::Good;
+  gateway.pass(seconds(1));
+  ASSERT_EQ(gateway.calls.size(), 2U);
+  finish(gateway.calls.back());
+  EXPECT_EQ(client.text(), " one two");
+}
+
 TEST(GatewayFailure, AnEventThatSaysFullCountsAsTheStatusDoes) {
   Rig gateway({"a", "b"});
   const Client& client = begun(gateway);
