@@ -53,7 +53,11 @@ int check(const fettle::daemon::MemberFiles& files) {
     print(fettle::spec::check_host_names(*files.spec,
                                          {fettle::io::look_up_names, fettle::io::is_here}));
   }
-  if (files.member.spec_files.empty() && !files.member.is_agent()) {
+  if (files.member.is_agent()) {
+    std::fprintf(stderr,
+                 "an agent has no spec files, so no playbook was checked. `fettle doctor` checks "
+                 "them against this host's `allow`\n");
+  } else if (files.member.spec_files.empty()) {
     std::fprintf(stderr, "it names no spec files (`spec: [FILES]`), so none was checked\n");
   }
   const auto [found, warnings] = fettle::daemon::look_around(files);

@@ -183,8 +183,9 @@ void check_data(Plan& plan) {
                     " is missing. Put that file back, or stop fettled and move the data away.";
   } else if (plan.founds_group) {
     plan.notes.emplace_back(
-        "fettled stops for a moment. Its spec, history and isolated nodes are kept. Leases "
-        "(`fettle kv lock`) end, and no new one is granted for about an hour.");
+        "fettled stops for a moment. Its spec, history and isolated nodes are kept, and new IDs "
+        "jump by 1,000,000. If you use `fettle kv lock`, its locks end, and no new one is "
+        "granted for about an hour.");
     plan.notes.emplace_back(
         "The API and the web UI move from localhost to https at --address. Change what scrapes "
         "them, and make new tokens. The old tokens stay valid until you revoke them: fettle token "

@@ -1,8 +1,10 @@
 // The message of `fettle alert test`. A receiver that takes it takes real alerts too.
 #pragma once
 
+#include "core/model/unit_name.h"
 #include "core/paging/alert_text.h"
 #include "daemon/common/delivery.h"
+#include "io/loop/service.h"
 
 namespace fettle::daemon {
 
@@ -16,7 +18,8 @@ inline alerts::Delivery test_delivery(const std::string& cluster, const std::str
   core::Alert alert{.severity = core::Severity::Info};
   alert.key =
       cluster + "/test-" + member + "-" + std::to_string(io::Loop::wall_now().ms) + "/firing/1";
-  alert.text = "A test by " + who + ": Fettle on " + member +
+  alert.text = "A test by " + who + ": Fettle on " +
+               (member == core::kUpUnit ? io::host_name() : member) +
                " reaches you here. Nothing is wrong. To do: nothing. "
                R"(The rest tests a long alert: "a" <b> & `c` \ ü)";
   while (alert.text.size() < size) alert.text += " .........";

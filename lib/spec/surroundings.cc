@@ -178,10 +178,11 @@ class SurroundingsCheck {
     }
     into.push_back(places_.at(
         trail,
-        "warning: " + (can_be_joined()
-                           ? quoted + " must be a host that has joined; `fettle doctor` checks that"
-                           : "nothing is done on " + quoted + " until that host joins '" +
-                                 member_.name + "', which stands alone")));
+        "warning: " +
+            (can_be_joined()
+                 ? quoted + " is another host. Only `fettle doctor` can check that it has joined"
+                 : "nothing is done on " + quoted + " until that host joins '" + member_.name +
+                       "', which stands alone")));
   }
 
   void check_loop(const core::NodeSpec& node, const Trail& trail) {

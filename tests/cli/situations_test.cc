@@ -372,6 +372,20 @@ TEST(Situation, OneOfThreeReplicasIsDown) {
   record("replica_down", site, "chat-2");
 }
 
+TEST(Situation, APlaybookKeepsAHealthyReplicaOut) {
+  const std::string nodes =
+      "{name: chat-1, address: '10.0.0.1:8001', host: gpu1, unit: vllm@1.service}, "
+      "{name: chat-2, address: '10.0.0.1:8002', host: gpu1, unit: vllm@2.service}";
+  const std::string playbooks =
+      "\nplaybooks: [{name: cool-down, mode: enforce, trigger: {when: gpu.temperature > 88}, "
+      "steps: "
+      "[{id: out, action: traffic.isolate}, {id: rest, action: wait.time, input: {for: 10m}}]}]";
+  Site site(spec_with(nodes, kGateway + playbooks));
+  site.tell(command::RunPlaybook{.playbook = "cool-down", .node = "chat-2", .by = "anna"});
+  for (int step = 0; step < 3; ++step) site.waits(minutes(1));
+  record("playbook_keeps_out", site, "chat-2");
+}
+
 TEST(Situation, AHostOfAModelOnTwoHostsIsLost) {
   Site site(spec_with("{name: chat-gpu1, address: '10.0.0.1:8001', parts: [{host: gpu1, unit: "
                       "head.service}, {host: gpu2, unit: worker.service}]}",

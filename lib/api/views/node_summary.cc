@@ -188,6 +188,16 @@ class NodeReader {
                                          : "If it fails, only your playbooks can repair it.";
   }
 
+  /// Empty: none of the operator's playbooks runs at the node.
+  [[nodiscard]] std::string running_playbook() const {
+    for (const core::Run& run : core::runs_at(state_, name_)) {
+      if (run.origin != core::Origin::File) continue;
+      return "The playbook `" + run.playbook + "` has not ended yet: `fettle runs " +
+             std::to_string(run.id.value) + "`.";
+    }
+    return "";
+  }
+
   [[nodiscard]] NodeSummary healthy() const {
     if (core::is_stale(state_, node_)) {
       return {Condition::Unknown, "was healthy, and has no current check", "",
@@ -200,8 +210,10 @@ class NodeReader {
               core::as_statement(std::string(in_plain_words(state_.diversions.at(name_).cause))),
               "It gets requests again once it works."};
     }
-    if (node_.admin != core::Admin::InService)
-      return with_next_act({Condition::Starting, "is healthy, and gets no traffic yet"});
+    if (node_.admin != core::Admin::InService) {
+      return with_next_act(
+          {Condition::Starting, "is healthy, and gets no traffic yet", running_playbook()});
+    }
     if (!core::gets_traffic(state_, name_)) {
       return {Condition::Impaired, "is healthy, but gets no traffic",
               "The load balancer sends it nothing.", "", "Check the load balancer."};
