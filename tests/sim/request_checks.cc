@@ -83,12 +83,12 @@ bool has_results_and_reports(const core::LogEntry* entry) {
          !(heard->opinions.empty() && heard->directors.empty());
 }
 
-/// One report of the entry finds the node's port closed. A later one may find it open again.
-bool falls_by_refusal(const core::Applied& applied, const std::string& name) {
+/// One report of the entry takes the node down for this reason. A later one may change the cause.
+bool falls_by(const core::Applied& applied, const std::string& name, std::string_view reason) {
   return std::ranges::any_of(applied.effects, [&](const core::Effect& effect) {
     const auto* told = std::get_if<core::effect::Happened>(&effect);
     return told != nullptr && told->event.node == name && told->event.kind == "verdict.changed" &&
-           told->event.value == "down" && told->event.reason.starts_with("connection refused");
+           told->event.value == "down" && told->event.reason.starts_with(reason);
   });
 }
 
@@ -328,7 +328,7 @@ void RequestChecks::check_hang(const core::State& state, const core::Applied& ap
   const bool down = node.verdict == core::Verdict::Down;
   const bool by_users = node.cause_of == core::kUsers && node.cause == core::Outcome::NoProgress;
   if (down && by_users && past.verdict != core::Verdict::Down && !said.hung &&
-      !falls_by_refusal(applied, name)) {
+      !falls_by(applied, name, "connection refused")) {
     broken(name + " is down because its users wait, without proof of a hang");
   }
   const bool passes = node.canary.how == core::CanaryStand::How::Passes;
@@ -341,7 +341,8 @@ void RequestChecks::check_hang(const core::State& state, const core::Applied& ap
   if (needs_proof && down && silent && past.verdict != core::Verdict::Down) {
     ++counts_[Count::HangsProven];
     const bool no_request = said.counted && !said.running;
-    if (!no_request && !has_proof_of_hang(state, name)) {
+    if (!no_request && !has_proof_of_hang(state, name) &&
+        !falls_by(applied, name, "users' requests fail")) {
       broken(name + " is down because its canary waits, without proof of a hang");
     }
   }
@@ -368,7 +369,7 @@ bool RequestChecks::may_restart(const core::State& state, const std::string& nam
   if (!down && !in_traffic && said.idle) return true;
   const bool may_be_writing = in_traffic && node.cause == core::Outcome::Timeout;
   const core::Time drained = past_.at(name).down_since + only_service(state).traffic.drain_timeout;
-  return down && !may_be_writing && drained <= state.now;
+  return (down || !in_traffic) && !may_be_writing && drained <= state.now;
 }
 
 void RequestChecks::check_repair(const core::State& state, const core::Run& run) {

@@ -373,7 +373,7 @@ bool return_cancelled(const Decisions::Runs& runs, const std::string& node) {
     const bool took_out = std::ranges::any_of(run->second.steps, [](const auto& step) {
       return step.action == "traffic.isolate" && step.state == core::StepState::Succeeded;
     });
-    if (took_out) return false;
+    if (took_out && run->second.origin != core::Origin::Reassertion) return false;
   }
   return false;
 }
