@@ -446,6 +446,11 @@ void Work::test_receiver(std::string receiver, std::string who,
     if (!applied) return done(std::unexpected(applied.error()));
     const auto& receivers = applied->spec.receivers;
     const auto spec = std::ranges::find(receivers, receiver, &core::ReceiverSpec::name);
+    if (applied->spec.services.empty() && receivers.empty()) {
+      return done(fail(Code::NotFound,
+                       "Fettle has no spec yet, so it has no receiver. It may still wait for its "
+                       "engine's first start. Try again once `fettle status` says `is healthy`."));
+    }
     if (spec == receivers.end()) {
       return done(fail(Code::NotFound, "the spec has no receiver named " + receiver));
     }

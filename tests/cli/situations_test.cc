@@ -386,6 +386,16 @@ TEST(Situation, APlaybookKeepsAHealthyReplicaOut) {
   record("playbook_keeps_out", site, "chat-2");
 }
 
+TEST(Why, NamesTheFileOfATriggerThatItsHostDoesNotAllow) {
+  const std::string playbooks =
+      "\nplaybooks: [{name: fans, trigger: {log: FAN FAILED, file: /var/log/bmc.log}, "
+      "limits: {max_attempts: 3}, "
+      "steps: [{id: tell, action: notify.send, input: {receiver: oncall, text: A fan failed.}}]}]";
+  const std::string text = Site(one_unit(kGateway + playbooks)).outputs(kOnly);
+  EXPECT_TRUE(text.contains("fans: its trigger cannot fire: the allow-list of gpu1 (allow.logs)"))
+      << text;
+}
+
 TEST(Situation, AHostOfAModelOnTwoHostsIsLost) {
   Site site(spec_with("{name: chat-gpu1, address: '10.0.0.1:8001', parts: [{host: gpu1, unit: "
                       "head.service}, {host: gpu2, unit: worker.service}]}",

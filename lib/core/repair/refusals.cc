@@ -105,9 +105,7 @@ void add_refusals(const State& state, const ServiceSpec& service, const NodeSpec
     if (!is_for_service(playbook, service.name)) continue;
     for (const StepSpec& step : playbook.steps)
       add("playbooks." + playbook.name + "." + step.id, check_step(state, node, step));
-    if (host != nullptr && !playbook.trigger.file.empty())
-      add("playbooks." + playbook.name + ".trigger",
-          check_allowed(*host, {.allow = "logs", .uses = playbook.trigger.file}));
+    add("playbooks." + playbook.name + ".trigger", check_trigger_allowed(state, node, playbook));
   }
   for (const ProbeSpec& probe : service.probes) {
     const std::vector<std::string> command = list_option(probe.options, "command");
@@ -118,6 +116,13 @@ void add_refusals(const State& state, const ServiceSpec& service, const NodeSpec
 }
 
 }  // namespace
+
+Status check_trigger_allowed(const State& state, const NodeSpec& node,
+                             const PlaybookSpec& playbook) {
+  const MemberFacts* host = heard_member(state, node.host);
+  if (host == nullptr || playbook.trigger.file.empty()) return {};
+  return check_allowed(*host, {.allow = "logs", .uses = playbook.trigger.file});
+}
 
 Texts foreseen_refusals(const State& state) {
   Texts refusals;

@@ -17,6 +17,10 @@ std::string correction_of(const State& state, const std::string& node,
 /// input or a probe's options. A host name is left to the host, which resolves it.
 Status check_input_allowed(const MemberFacts& host, const Options& input);
 
+/// The `allow` of the node's host has the file that the playbook's trigger reads.
+Status check_trigger_allowed(const State& state, const NodeSpec& node,
+                             const PlaybookSpec& playbook);
+
 /// By playbook or probe, a sentence on what a host's `allow` would refuse there.
 Texts foreseen_refusals(const State& state);
 

@@ -6,6 +6,7 @@
 #include "core/repair/limits.h"
 #include "core/repair/matching.h"
 #include "core/repair/playbook_values.h"
+#include "core/repair/refusals.h"
 #include "core/repair/run_history.h"
 #include "core/repair/rungs.h"
 
@@ -67,6 +68,9 @@ std::string trace_of(const State& state, const std::string& name, const Playbook
                      const Plan& plan) {
   const NodeState& node = state.nodes.at(name);
   if (!is_for_service(playbook, node.service)) return "its trigger names other services";
+  if (const Status allowed = check_trigger_allowed(state, *spec_of(state, name), playbook);
+      !allowed)
+    return "its trigger cannot fire: " + allowed.error().what;
   if (is_event(playbook.trigger.verdict)) {
     const auto known = node.triggers.find(playbook.name);
     const std::string mode = playbook.mode == Mode::Observe ? "; its mode is observe" : "";
