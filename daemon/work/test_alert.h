@@ -1,25 +1,23 @@
 // The message of `fettle alert test`. A receiver that takes it takes real alerts too.
 #pragma once
 
-#include "core/model/unit_name.h"
 #include "core/paging/alert_text.h"
 #include "daemon/common/delivery.h"
-#include "io/loop/service.h"
+#include "spec/advised_commands.h"
 
 namespace fettle::daemon {
 
 /// It is as long as the longest alert, and has the characters that formats trip over.
-/// `has_playbooks`: their texts can make an alert longer.
+/// The texts of playbooks can make an alert longer.
 inline alerts::Delivery test_delivery(const std::string& cluster, const std::string& member,
-                                      const std::string& who, bool has_playbooks) {
+                                      const std::string& who, const core::Spec& spec) {
   constexpr std::size_t kIncidentBytes = 65'536;
-  const std::size_t size =
-      core::kAlertBytesMax + core::kCauseBytesMax + (has_playbooks ? core::kQuotedBytesMax : 0);
+  const std::size_t size = core::kAlertBytesMax + core::kCauseBytesMax +
+                           (spec.playbooks.empty() ? 0 : core::kQuotedBytesMax);
   core::Alert alert{.severity = core::Severity::Info};
   alert.key =
       cluster + "/test-" + member + "-" + std::to_string(io::Loop::wall_now().ms) + "/firing/1";
-  alert.text = "A test by " + who + ": Fettle on " +
-               (member == core::kUpUnit ? io::host_name() : member) +
+  alert.text = "A test by " + who + spec::with_up_host(spec, ": Fettle on " + member) +
                " reaches you here. Nothing is wrong. To do: nothing. "
                R"(The rest tests a long alert: "a" <b> & `c` \ ü)";
   while (alert.text.size() < size) alert.text += " .........";

@@ -437,7 +437,7 @@ void Work::test_receiver(std::string receiver, std::string who,
     const auto& receivers = fallback->told.receivers;
     const auto own = std::ranges::find(receivers, receiver, &core::ReceiverSpec::name);
     if (own != receivers.end())
-      return send_test(*own, test_delivery(fallback->cluster, config_.self, who, false),
+      return send_test(*own, test_delivery(fallback->cluster, config_.self, who, {}),
                        std::move(done));
   }
   auto send = [this, receiver = std::move(receiver), who = std::move(who),
@@ -455,7 +455,7 @@ void Work::test_receiver(std::string receiver, std::string who,
       return done(fail(Code::NotFound, "the spec has no receiver named " + receiver));
     }
     send_test(*spec,
-              test_delivery(applied->cluster, config_.self, who, !applied->spec.playbooks.empty()),
+              test_delivery(applied->cluster, config_.self, who, applied->spec),
               done);
   };
   group_->read({.wants = api::Question::Wants::Spec}, false, std::move(send));

@@ -386,14 +386,35 @@ TEST(Situation, APlaybookKeepsAHealthyReplicaOut) {
   record("playbook_keeps_out", site, "chat-2");
 }
 
-TEST(Why, NamesTheFileOfATriggerThatItsHostDoesNotAllow) {
+TEST(ATriggersFileThatIsNotAllowed, IsNamedByWhyAndForEachHostByDoctor) {
+  const std::string nodes =
+      "{name: chat-1, address: '10.0.0.1:8001', host: gpu1, unit: vllm.service}, "
+      "{name: chat-2, address: '10.0.0.2:8001', host: gpu2, unit: vllm.service}";
   const std::string playbooks =
       "\nplaybooks: [{name: fans, trigger: {log: FAN FAILED, file: /var/log/bmc.log}, "
       "limits: {max_attempts: 3}, "
       "steps: [{id: tell, action: notify.send, input: {receiver: oncall, text: A fan failed.}}]}]";
-  const std::string text = Site(one_unit(kGateway + playbooks)).outputs(kOnly);
-  EXPECT_TRUE(text.contains("fans: its trigger cannot fire: the allow-list of gpu1 (allow.logs)"))
-      << text;
+  const std::string text =
+      Site(spec_with(nodes, kGateway + playbooks), {"gpu1", "gpu2"}).outputs("chat-1");
+  EXPECT_TRUE(text.contains("fans: its trigger cannot fire: the allow-list of gpu1")) << text;
+  EXPECT_TRUE(text.contains("/var/log/bmc.log; the allow-list of gpu2")) << text;
+}
+
+TEST(TheCauseOfAnIncident, OutlastsASlowProbeOnTheWayBackFromItsRestart) {
+  Site site(one_unit());
+  site.exits(kOnly, kExit);
+  const IncidentId id = site.node(kOnly).incident.value();
+  site.awaits_restart();
+  site.spawns(kOnly);
+  site.finds(kOnly, {.question = kProgress, .grade = Verdict::Degraded, .outcome = Outcome::Slow});
+  for (const ProbeSpec& probe : std::vector(site.state().spec.services[0].probes)) {
+    if (probe.question() == kProgress) continue;
+    site.finds(kOnly,
+               {.question = probe.question(), .grade = Verdict::Healthy, .outcome = Outcome::Pass});
+  }
+  ASSERT_EQ(site.node(kOnly).verdict, Verdict::Degraded);
+  EXPECT_TRUE(is_death(site.state().incidents.at(id).cause));
+  EXPECT_TRUE(site.state().incidents.at(id).earlier_faults.empty());
 }
 
 TEST(Situation, AHostOfAModelOnTwoHostsIsLost) {

@@ -76,6 +76,10 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
       is_death(node.cause) && !is_death(incident.cause) &&
       is_being_restarted(ap.state, incident.node))
     return;
+  // Nor does what the probes still remember while the restarted node comes back.
+  if (ap.state.level >= kGateNewProcess && incident.verdict == Verdict::Down &&
+      node.verdict != Verdict::Down && is_being_restarted(ap.state, incident.node))
+    return;
   if (is_other_fault(incident.cause, node.cause)) keep_earlier_fault(ap.state, incident);
   if (ap.state.level >= kGateShortAlerts) incident.cause = node.cause;
   incident.verdict = std::max(incident.verdict, node.verdict);

@@ -98,7 +98,13 @@ Status check_step(const State& state, const NodeSpec& taken, const StepSpec& ste
 void add_refusals(const State& state, const ServiceSpec& service, const NodeSpec& node,
                   Texts& refusals) {
   const auto add = [&](const std::string& what, const Status& allowed) {
-    if (!allowed) refusals.emplace(what, what + " would be refused: " + allowed.error().what);
+    constexpr std::size_t kTextBytesMax = 300;
+    if (allowed) return;
+    const std::string& why = allowed.error().what;
+    std::string& text = refusals.emplace(what, what + " would be refused: " + why).first->second;
+    // Each host needs an edit of its own.
+    if (state.level >= kGatePlainAlerts && !text.contains(why) && text.size() < kTextBytesMax)
+      text += "; " + why;
   };
   const MemberFacts* host = heard_member(state, node.host);
   for (const PlaybookSpec& playbook : state.spec.playbooks) {
