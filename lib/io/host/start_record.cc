@@ -152,7 +152,10 @@ Result<GoodStarts> GoodStarts::parse(std::string_view text) try {
   const auto whole = nlohmann::json::parse(text);
   if (whole.at("format") != kFormat) return fail(Code::Invalid, "it has a newer format");
   GoodStarts starts;
-  for (const nlohmann::json& entry : whole.at("starts")) starts.add(start_record::record_of(entry));
+  for (const nlohmann::json& entry : whole.at("starts")) {
+    if (!entry.at("at_ms").is_number_integer()) return fail(Code::Corrupt, "it is damaged");
+    starts.add(start_record::record_of(entry));
+  }
   return starts;
 } catch (const nlohmann::json::exception&) {
   return fail(Code::Corrupt, "it is damaged");
