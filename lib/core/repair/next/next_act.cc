@@ -249,12 +249,11 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   const Time since =
       node.unfit_since.ns == 0 && state.level >= kGateOneStory ? node.verdict_at : node.unfit_since;
   // Each observer counts from its own first sign, and the verdict has waited for enough of them.
-  const bool is_voted = state.level >= kGateOneStory && node.observers.size() > 1;
+  const bool is_voted = state.level >= kGatePlainAlerts && node.observers.size() > 1;
   Time at = (is_voted ? std::max(since, node.verdict_at) : since) + patience.length;
   // llama.cpp serves its counters between two steps, so the deciding reading may time out.
   const auto probe = std::ranges::find(service.probes, kProgress, &ProbeSpec::question);
-  if (state.level >= kGatePlainAlerts && is_voted && probe != service.probes.end())
-    at = at + probe->timeout;
+  if (is_voted && probe != service.probes.end()) at = at + probe->timeout;
   const bool by_timer =
       state.level >= kGateOneStory && std::string_view(patience.key) == "hang_after";
   // Nodes that fail together are repaired later, and one at a time.
