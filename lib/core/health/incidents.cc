@@ -64,6 +64,15 @@ bool is_other_fault(Outcome before, Outcome now) {
   return before != Outcome::Pass && before != now && !(is_death(before) && is_death(now));
 }
 
+/// The node shows the death that its restart brings, or what the probes remember as it comes back.
+bool follows_from_restart(const State& state, const Incident& incident, const NodeState& node) {
+  const bool is_ended =
+      state.level >= kGateOneStory && is_death(node.cause) && !is_death(incident.cause);
+  const bool comes_back = state.level >= kGateNewProcess && node.verdict != Verdict::Down;
+  return incident.verdict == Verdict::Down && (is_ended || comes_back) &&
+         is_being_restarted(state, incident.node);
+}
+
 void describe(Applying& ap, Incident& incident, const NodeState& node) {
   // What follows from a GPU's fault, or from its repair, does not take its place.
   const bool of_gpu =
@@ -71,15 +80,7 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
   if (ap.state.level >= kGateHostReports && of_gpu &&
       node.cause_of.fault_class != FaultClass::Hardware)
     return;
-  // Neither does the death that a restart brings.
-  if (ap.state.level >= kGateOneStory && incident.verdict == Verdict::Down &&
-      is_death(node.cause) && !is_death(incident.cause) &&
-      is_being_restarted(ap.state, incident.node))
-    return;
-  // Nor does what the probes still remember while the restarted node comes back.
-  if (ap.state.level >= kGateNewProcess && incident.verdict == Verdict::Down &&
-      node.verdict != Verdict::Down && is_being_restarted(ap.state, incident.node))
-    return;
+  if (follows_from_restart(ap.state, incident, node)) return;
   if (is_other_fault(incident.cause, node.cause)) keep_earlier_fault(ap.state, incident);
   if (ap.state.level >= kGateShortAlerts) incident.cause = node.cause;
   incident.verdict = std::max(incident.verdict, node.verdict);

@@ -238,6 +238,31 @@ TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
   EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(seconds(5))));
 }
 
+// The forecast also dates the alert's next update, which is replicated. So level 6 keeps its own.
+TEST(RestartPolicy, AStallThatObserversSeeOneByOneIsForecastFromItsVerdictSinceLevel7) {
+  const std::uint32_t newest = EngineStory::level;
+  const auto forecast_at = [&](std::uint32_t level) {
+    EngineStory::level = level;
+    Site site({"a"}, [](ServiceSpec& service) {
+      service.probes.at(1).options["longest_prefill"] = Duration(seconds(40));
+      service.probes.at(1).timeout = seconds(5);
+    });
+    EngineStory::level = newest;
+    const Time first_sign = site.now;
+    const Names observers = site.node("a").observers;
+    for (const std::string& observer : {observers.at(0), observers.at(1)}) {
+      site.says(observer, "a",
+                {.question = kCanary, .grade = Verdict::Down, .outcome = Outcome::Timeout});
+      site.live(seconds(10));
+    }
+    site.finds("a", kProgress, Verdict::Degraded, Outcome::NoProgress);
+    return site.next().at - first_sign;
+  };
+  // The counters get 20 s besides the longest prefill. The second observer decides, after 10 s.
+  EXPECT_EQ(forecast_at(kGateOutageWatch), seconds(20 + 40));
+  EXPECT_EQ(forecast_at(kGatePlainAlerts), seconds(10 + 20 + 40 + 5));
+}
+
 TEST(RestartPolicy, ACompilationHasHangAfter) {
   for (const Pending pending : {Pending::None, Pending::Hung}) {
     Site site;
