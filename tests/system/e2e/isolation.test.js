@@ -25,7 +25,10 @@ async function start(scene, { byHand = false } = {}) {
   await site.startNodes();
   await site.balancer.start();
   await site.startFettle();
-  if (byHand) await site.view('apply', '-f', site.files.spec);
+  if (byHand) {
+    await assert.rejects(site.view('alert', 'test', 'oncall'), /Fettle has no spec yet/);
+    await site.view('apply', '-f', site.files.spec);
+  }
   await site.untilHealthy();
   return { site, heard };
 }
