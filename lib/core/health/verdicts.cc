@@ -353,6 +353,15 @@ Answer answer_of(Conviction conviction) {
                                            : Answer{Verdict::Down, Outcome::BadStatus, 1};
 }
 
+/// Waiting requests have confirmed a probe's first timeout, and that probe has not passed since.
+/// So the node has not recovered, even if the gateway has moved those requests to a peer.
+bool still_times_out(const State& state, const ServiceSpec& service, const NodeState& node) {
+  if (state.level < kGateLateProbes || !is_bad(node.verdict) || node.cause != Outcome::Timeout)
+    return false;
+  const std::size_t quorum = quorum_of(state, service, node, node.cause_of);
+  return count_votes(node, node.cause_of, quorum, true).verdict == Verdict::Down;
+}
+
 void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& name) {
   NodeState& node = ap.state.nodes.at(name);
   ap.news.nodes.insert(name);
@@ -387,7 +396,9 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   const bool stays =
       is_bad(node.verdict) || (ap.state.level >= kGateFindings && node.canary_passed &&
                                node.verdict == Verdict::Healthy && (whole.passed || node.busy));
-  if (worst.verdict == Verdict::Unknown && whole.awaits_canary && stays) {
+  const bool awaits_probe = worst.verdict == Verdict::Healthy && !witness.answers &&
+                            still_times_out(ap.state, service, node);
+  if (awaits_probe || (worst.verdict == Verdict::Unknown && whole.awaits_canary && stays)) {
     weigh_waiting(ap.state, service, name, whole.question, worst);
     worst = {node.verdict, node.cause};
     conclude(ap, service, name, whole, true);

@@ -178,6 +178,10 @@ inline constexpr std::uint32_t kGateSwitch = 7;
 inline constexpr std::uint32_t kGatePromptPlaybooks = 7;
 /// Probes that an ended process had passed do not make its successor healthy.
 inline constexpr std::uint32_t kGateNewProcess = 7;
+/// A node that timed out stays faulty until its probe passes or it serves a request.
+inline constexpr std::uint32_t kGateLateProbes = 7;
+/// An agent's `allow.exec` is checked before a step needs it (repair/refusals.h).
+inline constexpr std::uint32_t kGateAgentPrograms = 7;
 /// A model on several hosts is one node (health/part_reports.h, repair/parts.h).
 inline constexpr std::uint32_t kGateParts = 7;
 /// `fettle stop` and `fettle start` (repair/stops/operator_stop.h).

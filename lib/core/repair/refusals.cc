@@ -79,14 +79,16 @@ const MemberFacts* heard_member(const State& state, const std::string& name) {
   return host == state.members.end() || host->second.incarnation.empty() ? nullptr : &host->second;
 }
 
-/// The host itself reports a program that it could not run.
+/// A voter itself reports a program that it could not run. An agent does not know the playbooks.
 Status check_step(const State& state, const NodeSpec& taken, const StepSpec& step) {
   const NodeSpec* node = step.node.empty() ? &taken : spec_of(state, step.node);
   const MemberFacts* host =
       node == nullptr ? nullptr : heard_member(state, step.on.empty() ? node->host : step.on);
   if (host == nullptr) return {};
+  const bool runs_at_agent = state.level >= kGateAgentPrograms && host->role == MemberRole::Agent &&
+                             step.declared.what == Uses::Program;
   if ((step.declared.what == Uses::Unit && !step.declared.uses.empty()) ||
-      step.input.contains("user"))
+      step.input.contains("user") || runs_at_agent)
     FETTLE_CHECK(check_allowed(*host, step.declared));
   Options input = step.input;
   const auto url = fill(text_option(input, "url"), look_up(state, node->name, nullptr));

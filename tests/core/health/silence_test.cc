@@ -61,6 +61,28 @@ TEST_F(HealthySilence, AStallWhoseEndTwoObserversSeeOneByOneIsNeverDown) {
   EXPECT_EQ(restarted(), Names{});
 }
 
+TEST_F(HealthySilence, AStallDoesNotEndWithItsRequestsWhileItsHealthPathIsLate) {
+  for (const char* observer : {"m1", "m2", "m3"}) {
+    story.says(observer, "a",
+               {.question = kHealth,
+                .grade = Verdict::Healthy,
+                .late = true,
+                .findings = {.accepted = true}});
+  }
+  story.shows("m1", {{"a", {.evidence = Evidence::Waits, .pending = Pending::Running}}});
+  story.live(Duration{0});
+  ASSERT_TRUE(stalled("a"));
+  ASSERT_TRUE(is_out("a"));
+  requests_at("a", Pending::None);  // the gateway has moved them
+  story.live(seconds(5));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_TRUE(is_out("a"));
+  say("a", kHealth, Verdict::Healthy, Outcome::Pass);
+  story.live(minutes(30));
+  EXPECT_FALSE(is_out("a"));
+  EXPECT_EQ(restarted(), Names{});
+}
+
 TEST_F(HealthySilence, AfterAStallAnotherProbeNeedsItsOwnQuorum) {
   story.loses("m3");
   requests_at("a", Pending::Running);

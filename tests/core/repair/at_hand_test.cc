@@ -29,6 +29,23 @@ TEST(AtHand, AProgramIsNeededWhereItsStepRuns) {
   EXPECT_EQ(needed_at(story.engine.state(), "m3").receivers.size(), 1U);
 }
 
+TEST(AtHand, AProgramThatAnAgentDoesNotAllowIsAnIncidentBeforeItsStepRuns) {
+  EngineStory story = with_programs();
+  MemberFacts agent{.name = "edge", .incarnation = "i-edge", .role = MemberRole::Agent};
+  story.meets(agent);
+  Spec spec = story.engine.state().spec;
+  spec.services[0].nodes[1].host = "edge";
+  spec.playbooks[0].steps.resize(1);
+  ASSERT_TRUE(story.tell(command::ApplySpec{.spec = spec, .by = "test"}).ok);
+  ASSERT_EQ(story.engine.state().troubles.size(), 1U);
+  EXPECT_EQ(story.last_incident().reason,
+            "playbooks.repair.heal would be refused: the allow-list of edge (allow.exec) does not "
+            "hold /opt/heal");
+  agent.allow["exec"] = {"/opt/heal"};
+  story.meets(agent);
+  EXPECT_TRUE(story.last_incident().resolved_at);
+}
+
 TEST(AtHand, SecretsAndCertificatesAreNeededWhereSomebodyAsksTheNodes) {
   Spec spec = story_spec({"a"});
   AccessSpec& access = spec.services[0].access;
