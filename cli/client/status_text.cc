@@ -229,7 +229,9 @@ void print_status(const ordered_json& status, bool verbose) {
       line("");
   }
   if (services.empty())
-    line("No service yet. Fettle may still be starting; otherwise: fettle apply -f DIR");
+    line(
+        "No service yet. If Fettle or its engine has just started, try again soon. If you write "
+        "the spec yourself: fettle apply -f DIR");
   labelled_line("hosts", hosts_text(status["cluster"]["members"]));
   for (const ordered_json& note : status["notes"]) labelled_line("note", note);
   for (const std::string& problem : problems) line("PROBLEM: " + problem);

@@ -1,9 +1,9 @@
 // The message of `fettle alert test`. A receiver that takes it takes real alerts too.
 #pragma once
 
+#include "core/model/unit_name.h"
 #include "core/paging/alert_text.h"
 #include "daemon/common/delivery.h"
-#include "spec/advised_commands.h"
 
 namespace fettle::daemon {
 
@@ -17,7 +17,9 @@ inline alerts::Delivery test_delivery(const std::string& cluster, const std::str
   core::Alert alert{.severity = core::Severity::Info};
   alert.key =
       cluster + "/test-" + member + "-" + std::to_string(io::Loop::wall_now().ms) + "/firing/1";
-  alert.text = "A test by " + who + spec::with_up_host(spec, ": Fettle on " + member) +
+  // The member of `fettle up` is not named after its host.
+  const std::string host = member == core::kUpUnit ? "" : " on " + member;
+  alert.text = "A test by " + who + ": Fettle" + host +
                " reaches you here. Nothing is wrong. To do: nothing. "
                R"(The rest tests a long alert: "a" <b> & `c` \ ü)";
   while (alert.text.size() < size) alert.text += " .........";

@@ -454,9 +454,7 @@ void Work::test_receiver(std::string receiver, std::string who,
     if (spec == receivers.end()) {
       return done(fail(Code::NotFound, "the spec has no receiver named " + receiver));
     }
-    send_test(*spec,
-              test_delivery(applied->cluster, config_.self, who, applied->spec),
-              done);
+    send_test(*spec, test_delivery(applied->cluster, config_.self, who, applied->spec), done);
   };
   group_->read({.wants = api::Question::Wants::Spec}, false, std::move(send));
 }

@@ -37,6 +37,7 @@ story('a crash is repaired, the response goes on, and the worker ends with its e
   await eventually(async () => assert.doesNotMatch(await user.fettle(0, ['doctor']), /cannot restart/));
   await user.fettle(0, ['alert', 'test', 'oncall']);
   assert.strictEqual(receiver.deliveries.length, 1);
+  assert.match(receiver.deliveries[0].text, /: Fettle reaches you here/);
 
   const [worker] = user.processes(WORKER);
   const chat = await user.heldChat();
