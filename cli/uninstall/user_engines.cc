@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "cli/commands/service.h"
+#include "cli/setup/process_owner.h"
 #include "cli/uninstall/removal.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/folder.h"
@@ -87,7 +88,9 @@ setup::Words notes_of_user(const io::Account& account) {
 }  // namespace
 
 void add_own_engines(const std::string& name, Removal& removal) {
-  for (const up::InstalledEngine& engine : up::installed_engines()) {
+  const std::vector<up::InstalledEngine> engines = up::installed_engines();
+  const std::size_t steps_before = removal.steps.size();
+  for (const up::InstalledEngine& engine : engines) {
     const up::Paths& paths = engine.paths;
     if (!name.empty() && paths.name != name) continue;
     removal.steps.push_back({"Stop the engine " + paths.name + ", and remove " +
@@ -100,6 +103,11 @@ void add_own_engines(const std::string& name, Removal& removal) {
     removal.notes.push_back("That script sets the installed variables, and runs: " +
                             plain_command(*engine.plain));
   }
+  const bool removes_all =
+      !engines.empty() && removal.steps.size() - steps_before == engines.size();
+  if (removes_all && setup::lingers(std::to_string(geteuid())))
+    removal.notes.emplace_back(
+        "Lingering stays on. If nothing else needs it: loginctl disable-linger");
 }
 
 void note_own_engines(Removal& removal) {

@@ -37,7 +37,8 @@ std::string why_check_stopped(const std::string& service, const std::string& nod
   const std::string fault = node + " hung or died after ";
   if (after.check == ResultTest::Questions) {
     return fault + "Fettle's agreement questions. The results of " + service +
-           " are not compared until the spec changes: update the engine, or set `agreement: off`";
+           " are not compared until the spec changes. If the fault had another cause, edit the " +
+           "spec in any way. Otherwise update the engine, or set `agreement: off` at the service";
   }
   const std::string rests = ". " + service + " gets no depth check until the spec changes: ";
   if (after.tokens == 0) {
