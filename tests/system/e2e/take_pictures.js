@@ -47,7 +47,7 @@ Scene.play(async (scene) => {
     await page.screenshot({ path: path.join(process.argv[2], `${name}.png`) });
   };
   await page.locator('[aria-label="Faults and repairs"]').waitFor();
-  await take('repair', { width: 1100, height: 850 }, 'light');
+  await take('repair', { width: 1100, height: 882 }, 'light');
   await take('page-dark', { ...DESKTOP, height: 1200 }, 'dark');
   await take('page-phone', { ...PHONE, height: 1200 }, 'light');
   await page.locator('[data-figure=saved]').click();
