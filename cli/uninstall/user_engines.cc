@@ -89,7 +89,6 @@ setup::Words notes_of_user(const io::Account& account) {
 
 void add_own_engines(const std::string& name, Removal& removal) {
   const std::vector<up::InstalledEngine> engines = up::installed_engines();
-  const std::size_t steps_before = removal.steps.size();
   for (const up::InstalledEngine& engine : engines) {
     const up::Paths& paths = engine.paths;
     if (!name.empty() && paths.name != name) continue;
@@ -104,7 +103,7 @@ void add_own_engines(const std::string& name, Removal& removal) {
                             plain_command(*engine.plain));
   }
   const bool removes_all =
-      !engines.empty() && removal.steps.size() - steps_before == engines.size();
+      name.empty() ? !engines.empty() : engines.size() == 1 && engines[0].paths.name == name;
   if (removes_all && setup::lingers(std::to_string(geteuid())))
     removal.notes.emplace_back(
         "Lingering stays on. If nothing else needs it: loginctl disable-linger");

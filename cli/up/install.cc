@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "cli/commands/service.h"
+#include "cli/setup/process_owner.h"
 #include "cli/setup/words.h"
 #include "cli/up/folder.h"
 #include "cli/up/login_gpus.h"
@@ -82,7 +83,7 @@ Status write_unit(const std::filesystem::path& file, const std::string& name) {
 std::string enable_lingering() {
   const passwd* account = getpwuid(geteuid());
   const std::string user = account != nullptr ? account->pw_name : std::to_string(geteuid());
-  if (access(("/var/lib/systemd/linger/" + user).c_str(), F_OK) == 0) return "It starts at boot.";
+  if (setup::lingers(user)) return "It starts at boot.";
   if (run_system_program({"loginctl", "--no-ask-password", "enable-linger", user}))
     return "It starts at boot, because lingering is now on. To undo: loginctl disable-linger";
   return "WARNING: it stops when you log out, and does not start at boot, until you run: sudo "

@@ -49,7 +49,10 @@ const OWNERS = {
     // With requests under way, llama.cpp can hang after SIGTERM.
     beforeInstall: `pid=$(cat ${device.MAIN_PID}); kill -KILL -$pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done`,
     upgrade: WAYS.command.install,
-    afterUninstall: (output) => inBackground(/Start chat without Fettle: (.*)[^]*Lingering stays on/.exec(output)[1]),
+    afterUninstall: (output) => {
+      assert.match(output, /Lingering stays on/);
+      return inBackground(/Start chat without Fettle: (.*)/.exec(output)[1]);
+    },
   },
   unit: { byRoot: true, start: () => formOf({}).start },
   compose: {
