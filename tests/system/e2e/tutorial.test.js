@@ -31,12 +31,17 @@ async function bootSite(scene) {
   return { gpu1, gpu2 };
 }
 
+/** After a join, the older nodes are stale until the new host has probed them. That is over before a reader has typed. */
+const untilProbedByAll = (host) =>
+  host.sh(`timeout 10 sh -c 'while fettle status | grep -q "has no current check"; do sleep 0.2; done'`);
+
 /** The reader fills in two things: the URL for alerts, and the token that the first host printed. */
 async function followPage(hosts, pager) {
   assert.deepStrictEqual(PAGE.filter((block) => block.language !== 'console'), [], 'the reader edits no file');
   let token = '';
   for (const step of PAGE.flatMap((block) => commandsIn(block.text))) {
     const command = step.command.replace(RECEIVER, pager.url).replace(TOKEN, token);
+    if (command === 'fettle status') await untilProbedByAll(hosts.gpu1);
     const output = await follow(hosts[step.host], { ...step, command });
     token = /--token (fettle_\S+)/.exec(output)?.[1] ?? token;
   }
