@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "core/model/request_kind.h"
 #include "gateway/protocol/model_name.h"
 #include "gateway/rules/bounds.h"
 #include "gateway/rules/service.h"
@@ -10,12 +11,19 @@
 namespace fettle::gateway {
 namespace {
 
+/// Embeddings and reranking write nothing: the response comes when the input is read.
+bool only_reads(const Request& request) {
+  const core::RequestKind kind = core::request_kind_of(request.head.path());
+  return kind == core::RequestKind::Embeddings || kind == core::RequestKind::Rerank;
+}
+
 Demand demand_of(const Request& request) {
   const std::string_view model = without_default_tag(request.facts.model);
   return {.model = model,
           .kind = stable_hash(model) + std::to_underlying(request.route.api),
           .streams = request.facts.streams,
-          .is_prompt = request.facts.streams && request.facts.due == TokensDue::FromStart};
+          .is_prompt = only_reads(request) ||
+                       (request.facts.streams && request.facts.due == TokensDue::FromStart)};
 }
 
 }  // namespace

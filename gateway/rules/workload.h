@@ -44,7 +44,7 @@ class Workload {
     double rounds = 0;  // for which it waits for a slot, in lengths of a usual request
     bool loads = false;
     bool streams = false;
-    bool is_prompt = false;  // its first token follows the reading at once
+    bool is_prompt = false;  // its first token, or its embedding, follows the reading at once
   };
   /// One request that runs here. Its attempt keeps it.
   struct Job {

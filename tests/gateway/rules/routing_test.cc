@@ -105,6 +105,19 @@ TEST(GatewayRouting, AServerThatWritesSlowlyIsSparedUntilThatIsForgotten) {
   EXPECT_GE(at_b(), 4);
 }
 
+TEST(GatewayRouting, AServerWhoseEmbeddingIsLateIsSpared) {
+  for (const char* path : {"/v1/embeddings", "/api/embed", "/v1/rerank"}) {
+    Rig gateway({"a", "b"});
+    gateway.order(Suspicions{.service = "s", .batching = {"a", "b"}});
+    const std::string body = R"({"model":"m","input":"text"})";
+    gateway.ask(body, path);
+    const std::string slow = gateway.calls.back().server;
+    gateway.pass(seconds(2));
+    for (int i = 0; i < 4; ++i) gateway.ask(body, path);
+    EXPECT_EQ(gateway.open_at(slow).size(), 1U) << path;
+  }
+}
+
 TEST(GatewayRouting, ConversationsAvoidAServerWhoseCacheHasLostOne) {
   for (const bool was_evicted : {false, true}) {
     Rig gateway({"a", "b"});
