@@ -261,7 +261,10 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
   // refute a stall, it ends with its sign.
   if (found_.silence.overdue || (found_.silence.stalled && found_.has_canary()))
     all.stalled.push_back(server);
-  if (breaker_.cause() == DivertCause::Slow) all.slow.push_back(server);
+  // A slow node's first sign may be a pause, and the breaker keeps that cause.
+  const bool goes_on_slowly =
+      breaker_.cause() == DivertCause::Waiting && found_.is_slow_since(breaker_.since());
+  if (breaker_.cause() == DivertCause::Slow || goes_on_slowly) all.slow.push_back(server);
   const bool canary_fails =
       found_.canary_says() == CanaryRecord::Says::Error && found_.peers_canaries_fail != true;
   if (breaker_.cause() == DivertCause::Failures || canary_fails) all.failing.push_back(server);

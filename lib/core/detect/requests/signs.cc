@@ -36,8 +36,7 @@ DivertCause suspicion(const NodeFindings& node, const CircuitBreaker& breaker) {
   if ((users_fail || both_fail) && !only_gets && !blames_clients(node))
     return DivertCause::Failures;
   if (node.silence.shows(TestFinding::Suspect) || node.all_time_out) return DivertCause::Waiting;
-  const bool slow = node.slowness.times >= kDivertsAtTimes && node.slowness.slow_until > since;
-  if (node.slowness.shows(TestFinding::Suspect) && slow && !only_gets) return DivertCause::Slow;
+  if (node.is_slow_since(since) && !only_gets) return DivertCause::Slow;
   if (canary_accuses(node, Says::Wrong)) return DivertCause::Canary;
   // Users who are served outweigh a canary's errors, and a trial is there to find that out.
   const bool on_trial = breaker.state() == CircuitBreaker::State::HalfOpen;

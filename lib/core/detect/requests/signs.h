@@ -51,6 +51,11 @@ struct NodeFindings {
   [[nodiscard]] bool has_canary() const {
     return canary_says() == CanaryRecord::Says::Passes || canary_says() == CanaryRecord::Says::Late;
   }
+  /// It is slow enough for a diversion, by a timing that is newer than `since`.
+  [[nodiscard]] bool is_slow_since(Time since) const {
+    return slowness.shows(TestFinding::Suspect) && slowness.times >= kDivertsAtTimes &&
+           slowness.slow_until > since;
+  }
   /// Requests stand still there, and a peer has served its own meanwhile.
   [[nodiscard]] bool stands_alone(Time now) const {
     return silence.level >= TestFinding::Suspect &&

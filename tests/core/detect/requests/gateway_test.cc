@@ -147,6 +147,18 @@ TEST(BehindGateway, ASlowNodeIsNamedAsSlowAndNotAsStalled) {
   EXPECT_EQ(fleet.nodes[0].overtaken, 0U);
 }
 
+TEST(BehindGateway, ANodeThatGoesOnSlowlyAfterAPauseIsNamedAsSlow) {
+  Fleet fleet({.canary = false, .diverts = false});
+  fleet.nodes[0].hangs = true;
+  ASSERT_NE(fleet.until_named(minutes(1)), kNot);
+  fleet.run(seconds(1));
+  fleet.nodes[0].hangs = false;
+  fleet.nodes[0].slower = 16;
+  const Suspicions& named = fleet.requests.suspicions();
+  EXPECT_LE(fleet.until(minutes(1), [&] { return !named.slow.empty(); }), seconds(20));
+  EXPECT_EQ(named.slow, Servers{"a"});
+}
+
 TEST(BehindGateway, ALongPromptExplainsSlownessOnlyForItsTime) {
   const auto until_confirmed = [](std::uint64_t bytes) {
     Fleet fleet({.counters = false, .diverts = false, .request_bytes = 100});
