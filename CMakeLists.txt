@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(fettle VERSION 0.7.0 LANGUAGES C CXX)
 
 if(NOT CMAKE_BUILD_TYPE)
@@ -10,18 +10,20 @@ option(FETTLE_BENCH "Build the bench's client" OFF)
 set(FETTLE_SEEDS "" CACHE STRING "Seeds of each profile that the simulator's tests run; empty: few")
 set(FETTLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, address, thread or fuzzer")
 
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # we have none, and the scan would preprocess every file again
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 include(CheckCXXSymbolExists)
 check_cxx_symbol_exists(__cpp_lib_expected version FETTLE_HAS_EXPECTED)
-if(NOT FETTLE_HAS_EXPECTED)
+if(NOT FETTLE_HAS_EXPECTED OR (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16))
   unset(FETTLE_HAS_EXPECTED CACHE)
-  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} lacks std::expected. Use at least g++ 12, or Clang 19 with "
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} is too old. Use at least g++ 16, or Clang 19 with "
     "libstdc++ 12. `./dev build release` gets a compiler itself.")
 endif()
 

@@ -44,6 +44,14 @@ copy_network_settings() {
   done
 }
 
+# lend PROGRAM PATH_ON_HOST [SIBLING…]: the tree gets the host's installation of that program, because Debian 12's is too old.
+lend() {
+  local prefix=/opt/host/$1 name
+  mkdir -p "$tree$prefix"
+  mount --bind "${2%/*/*}/" "$tree$prefix"
+  for name in "$1" "${@:3}"; do ln -sfn "$prefix/bin/$name" "$tree/usr/local/bin/$name"; done
+}
+
 # enter UID GID [NAME=VALUE…] COMMAND…: runs as root, in a mount namespace of its own.
 enter() {
   local uid=$1 gid=$2 clone=$PWD home=/var/lib/builders/$1 path
@@ -60,6 +68,8 @@ enter() {
     mkdir -p "$tree$path"
     mount --rbind "$path" "$tree$path"
   done
+  lend cmake "$FETTLE_HOST_CMAKE" ctest cpack
+  lend node "$FETTLE_HOST_NODE" npm
   # After a mere chroot, the tests could make no namespaces.
   mkdir -p "$tree/.host"
   cd "$tree"
@@ -80,6 +90,11 @@ enter() {
 [ "${1:-}" != --enter ] || enter "${@:2}"
 
 as_root unshare --mount true || fail "the tree needs root's right to mount. In a container, use the image debian:12"
+require_tools
+# PATH may have only a wrapper, so each program says where it is installed.
+# shellcheck disable=SC2016 # the variable is CMake's
+FETTLE_HOST_CMAKE=$(realpath "$(cmake -P /dev/stdin <<<'message(${CMAKE_COMMAND})' 2>&1)")
+FETTLE_HOST_NODE=$(node --print process.execPath)
 settings=()
 for name in TERM NO_COLOR CMAKE_BUILD_PARALLEL_LEVEL "${!FETTLE_@}"; do
   [[ ! -v $name ]] || settings+=("$name=${!name}")

@@ -27,6 +27,20 @@ system_name() {
 # Prints Debian's name for this machine's processor.
 architecture() { uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/'; }
 
+# require_tool PROGRAM VERSION URL: fails unless PATH has that version or a later one.
+require_tool() {
+  local found
+  found=$("$1" --version 2>/dev/null | grep -oP '\d+(\.\d+)+' | head -n 1) || true
+  [ -z "$found" ] || ! printf '%s\n' "$2" "$found" | sort --check=quiet --version-sort || return 0
+  fail "needs $1 $2 or later, and PATH has ${found:-none that runs on $(system_name)}. Get it from $3"
+}
+
+# The tools that must come from their makers, because those of apt are too old.
+require_tools() {
+  require_tool cmake 4.4 https://cmake.org/download/
+  require_tool node 26 https://nodejs.org/en/download
+}
+
 # Once in a run. A broken source, such as a vendor's with an expired key, must not stop the build.
 update_lists() {
   [ -n "${lists_updated:-}" ] || as_root apt-get update -qq || say "going on with the package lists that apt has"

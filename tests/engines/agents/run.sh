@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh ARGUMENTS: runs the agents' Node.js in a network that has only loopback, so that no agent can call its maker.
+# run.sh ARGUMENTS: runs Node.js in a network that has only loopback, so that no agent can call its maker.
 set -euo pipefail
 
 agents=${FETTLE_ENGINES_DIR:-$(cd "$(dirname "$0")/../../.." && pwd)/build/engines}/agents
@@ -12,4 +12,4 @@ skip() {
 
 [ -f "$agents/installed.json" ] || skip "needs coding agents and SDKs: run ./dev engines --only agents"
 "${alone[@]}" true || skip "needs a network namespace, which this user may not create"
-FETTLE_AGENTS_DIR=$agents exec "${alone[@]}" sh -c 'ip link set lo up && exec "$@"' sh "$agents/node/bin/node" "$@"
+FETTLE_AGENTS_DIR=$agents exec "${alone[@]}" sh -c 'ip link set lo up && exec "$@"' sh node "$@"

@@ -124,7 +124,7 @@ function tsc(files) {
   return {
     tool: 'tsc',
     command: [process.execPath, path.join(MODULES, 'typescript/bin/tsc'), '--allowJs', '--checkJs',
-      '--strict', '--noEmit', '--skipLibCheck', '--pretty', 'false', '--target', 'es2022',
+      '--strict', '--noEmit', '--skipLibCheck', '--pretty', 'false', '--target', 'esnext',
       '--module', 'preserve', '--typeRoots', path.join(MODULES, '@types'), ...files],
     findings: (output) => output.split(/^(?=\S)/m).filter(counts).join(''),
   };

@@ -212,7 +212,7 @@ story('a stop outlasts `fettle up` and alerts nobody, and the log is kept', asyn
   const receiver = await user.receiver();
   write(user, `echo >>starts; echo "start $(wc -l <starts)"; exec ${engine(await freePort())}`);
   const args = ['--name', 'chat', '--receiver', receiver.url, ...SCRIPT];
-  let up = await user.up(args);
+  const up = await user.up(args);
   await up.says(/is healthy/);
   assert.match(await user.fettle(4, ['logs', '--previous']), /no output of an earlier start/);
   assert.match(await user.fettle(2, ['stop', '--for', 'soon']), /not a valid duration/);
@@ -226,7 +226,7 @@ story('a stop outlasts `fettle up` and alerts nobody, and the log is kept', asyn
   const file = path.join(user.env.XDG_STATE_HOME, 'fettle/chat/output.log');
   assert.strictEqual(fs.statSync(file).mode & 0o077, 0);
 
-  up = await user.up(args);
+  await user.up(args);
   await shows(user, ['status'], /chat is stopped on purpose[^]*stopped by .* until .*[^]*fettle start chat/);
   const refused = await fetch(`http://127.0.0.1:${user.port}/v1/chat/completions`, {method: 'POST', body: '{}'});
   assert.deepStrictEqual([refused.status, (await refused.json()).error.code], [503, 'stopped']);
