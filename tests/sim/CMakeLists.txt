@@ -36,7 +36,7 @@ add_executable(fettle-sim ${sim_sources} ${borrowed}
   $<TARGET_OBJECTS:fettle_noise> $<TARGET_OBJECTS:fettle_fleets> $<TARGET_OBJECTS:fettle_spec>
   $<TARGET_OBJECTS:fettle_store>)
 target_link_libraries(fettle-sim PRIVATE fettle_group_mutants fettle_gateway_mutants
-  CLI11::CLI11 nlohmann_json::nlohmann_json SQLite::SQLite3 yaml-cpp)
+  CLI11::CLI11 nlohmann_json::nlohmann_json SQLite3::SQLite3 yaml-cpp)
 # The linker takes the first copy of a template, and those of fettle_spec are less optimised.
 target_link_options(fettle-sim PRIVATE
   LINKER:--whole-archive,$<TARGET_FILE:fettle_core_mutants>,--no-whole-archive)

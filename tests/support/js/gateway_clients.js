@@ -88,7 +88,7 @@ class Exchange {
   async isAnswer(content) {
     await this.ended();
     const { events, text } = this;
-    assert.deepStrictEqual([this.status, this.end, this.content], [200, 'whole', content], this.failure);
+    assert.deepStrictEqual([this.status, this.end, this.content], [200, 'whole', content], this.failure ?? text);
     assert.strictEqual(new Set(events.map((one) => one.id)).size, 1, text);
     assert.ok(events.filter((one) => one.choices[0]?.delta?.role).length <= 1, text);
     assert.strictEqual(events.filter((one) => one.choices[0]?.finish_reason).length, 1, text);

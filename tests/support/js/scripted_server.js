@@ -108,9 +108,9 @@ class Call {
     this.write(event({ error: { message, type: 'InternalServerError', code: 500 } })).response.end(DONE);
   }
 
-  /** Closes the connection, after what has been written. */
+  /** Closes the connection, after what has been written. Node.js passes a response's writes to the socket in the next tick. */
   cut() {
-    this.socket.end();
+    process.nextTick(() => this.socket.end());
   }
 
   reset() {

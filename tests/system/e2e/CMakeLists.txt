@@ -88,7 +88,7 @@ foreach(name gateway_engines gateway_no_harm gateway_real_routing one_slot real_
   endif()
 endforeach()
 
-# These need a newer Node.js and a network of their own.
+# These need a network of their own.
 block()
   set(FETTLE_NODE ${CMAKE_SOURCE_DIR}/tests/engines/agents/run.sh)
   foreach(name agents cuts)

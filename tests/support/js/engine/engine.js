@@ -329,7 +329,7 @@ class Engine {
     if (this.fault === 'truncated' && 2 * job.made > job.output) {
       job.paused = true;
       if (!job.stream) job.response.write('{"id":');
-      return job.response.socket?.end();
+      return process.nextTick(() => job.response.socket?.end()); // after the writes of this tick
     }
     job.paused = (job.holds && job.made === HELD_TOKENS) || (this.fault === 'stall' && job.stream && job.made >= STALL_AFTER_TOKENS);
     if (job.slowly && !last) this.#pause(job, SLOWLY.tokenMs);
