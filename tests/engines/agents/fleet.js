@@ -16,6 +16,8 @@ const { template } = require('./script.js');
 
 const PROOF_MS = 300000;
 const SAVE_MS = 1000; // no event says that the gateway has saved the last proof
+/** With a small context, Qwen Code asks for a single token. */
+const LLAMA_FLAGS = [...OPTIONAL_METRICS, '--poll', '0', '--ctx-size', '32768'];
 const VLLM_FLAGS = ['--enable-auto-tool-choice', '--tool-call-parser', 'hermes', '--reasoning-parser', 'qwen3'];
 
 /**
@@ -36,7 +38,7 @@ async function startEngine(scene, engine, name, model) {
     return ollama;
   }
   const server = engine === 'llamacpp'
-    ? new LlamaServer(scene, { ...options, model: model.writeGguf(file), flags: [...OPTIONAL_METRICS, '--poll', '0'] })
+    ? new LlamaServer(scene, { ...options, model: model.writeGguf(file), flags: LLAMA_FLAGS })
     : new NewestVllm(scene, { ...options, model: model.writeFolder(file), flags: VLLM_FLAGS });
   await server.start();
   return server;
@@ -59,7 +61,7 @@ async function startRelay(scene, target) {
 async function fettleUp(scene, nodes) {
   const [port, uiPort] = [await freePort(), await freePort()];
   const folder = path.join(scene.folder, 'up');
-  const { log } = scene.processes.start('up', 'env', [`FETTLE_UP_DIR=${folder}`, path.join(BIN, 'fettle'), 'up',
+  const { log } = scene.processes.start('up', 'env', [`FETTLE_UP_DIR=${folder}`, path.join(BIN, 'fettle'), 'up', '--verbose',
     '--listen', `127.0.0.1:${port}`, '--ui-port', String(uiPort), ...nodes.map(({ url }) => url)]);
   const output = () => fs.readFileSync(log, 'utf8');
   const untilPrinted = (/** @type {RegExp} */ line) => eventually(() => assert.match(output(), line), PROOF_MS);
