@@ -24,7 +24,7 @@ make_tree() {
   # We bring Debian's key, because the keyring of an older system lacks it.
   sed '1,/^$/d; /^[=-]/d' package/debian12_key.asc | base64 -d >"$folder/key.gpg"
   rm -rf --one-file-system "$tree.new"
-  unshare --mount debootstrap --variant=minbase --include=ca-certificates,git,procps,sudo \
+  unshare --mount debootstrap --variant=minbase --include=ca-certificates,git,libatomic1,procps,sudo \
     --arch="$(architecture)" --keyring="$folder/key.gpg" bookworm "$tree.new" "$mirror" >"$folder/log" 2>&1 ||
     fail "debootstrap failed. FETTLE_DEBIAN_MIRROR names another mirror, and FETTLE_TREE_PARENT another folder.
 $(tail -n 5 "$folder/log")"
