@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/setup/coverage.h"
 #include "cli/setup/steps.h"
+#include "core/model/spec/gateway_watch.h"
 
 namespace fettle::cli::setup {
 namespace {
