@@ -14,8 +14,10 @@ const LONG = { timeout: 280000 };
 
 /** Copies the host's libraries that `program` loads, without the private ones. @param {string} program @param {string} root */
 async function addLibrariesOf(program, root) {
-  const files = (await runToEnd('ldd', [program])).match(/(?<=\s)\/\S+/g) ?? [];
-  for (const file of files.filter((one) => !one.startsWith(root))) copy(file, root, file);
+  for (const [, soname, file] of (await runToEnd('ldd', [program])).matchAll(/^\s*(?:(\S+) => )?(\/\S+)/gm)) {
+    // The root has no ld.so.cache, so a library must be in a default folder. The loader itself keeps its path.
+    if (!file.startsWith(root)) copy(file, root, soname ? path.join('/usr/lib', soname) : file);
+  }
 }
 
 test('SHA256SUMS covers each package', LONG, async () => {
