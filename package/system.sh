@@ -31,8 +31,8 @@ architecture() { uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/'; }
 require_tool() {
   local found
   found=$("$1" --version 2>/dev/null | grep -oP '\d+(\.\d+)+' | head -n 1) || true
-  [ -z "$found" ] || ! printf '%s\n' "$2" "$found" | sort --check=quiet --version-sort || return 0
-  fail "needs $1 $2 or later, and PATH has ${found:-none that runs on $(system_name)}. Get it from $3"
+  printf '%s\n' "$2" "${found:-0}" | sort --check=quiet --version-sort ||
+    fail "needs $1 $2 or later, and PATH has ${found:-none that runs on $(system_name)}. Get it from $3"
 }
 
 # The tools that must come from their makers, because those of apt are too old.
