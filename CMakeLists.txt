@@ -5,7 +5,7 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug" FORCE)
 endif()
 option(BUILD_TESTING "Build the tests, which need GoogleTest and Node.js" ON)
-option(FETTLE_WERROR "Treat warnings as errors (our presets switch it on; packagers need not)" OFF)
+option(FETTLE_WERROR "Treat warnings as errors on Debian 12 (our presets switch it on; packagers need not)" OFF)
 option(FETTLE_BENCH "Build the bench's client" OFF)
 set(FETTLE_SEEDS "" CACHE STRING "Seeds of each profile that the simulator's tests run; empty: few")
 set(FETTLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, address, thread or fuzzer")
@@ -19,13 +19,16 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-include(CheckCXXSymbolExists)
-check_cxx_symbol_exists(__cpp_lib_expected version FETTLE_HAS_EXPECTED)
-if(NOT FETTLE_HAS_EXPECTED OR (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16))
-  unset(FETTLE_HAS_EXPECTED CACHE)
-  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} is too old. Use at least g++ 16, or Clang 19 with "
-    "libstdc++ 12. `./dev build release` gets a compiler itself.")
+try_compile(has_library SOURCE_FROM_CONTENT check.cc
+  "#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 16);\nint main() {}" NO_CACHE)
+if(NOT has_library)
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} is too old. Use g++ 16 or later, or Clang 22 with its "
+    "libstdc++. README.md says how to get it.")
 endif()
+
+execute_process(COMMAND bash -c ". package/system.sh && system_name" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+  OUTPUT_VARIABLE system OUTPUT_STRIP_TRAILING_WHITESPACE)
+string(COMPARE EQUAL "${system}" "debian 12" FETTLE_ON_DEBIAN_12)
 
 include(GNUInstallDirs)
 enable_testing()
@@ -40,27 +43,24 @@ target_compile_options(fettle_options INTERFACE
   $<$<CXX_COMPILER_ID:Clang>:-Werror=unused-result>) # g++ reports it despite a cast to void
 # Assertions name their file from the root, so that a compiler cache serves every clone.
 target_compile_options(fettle_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=.)
-# So that a compiler cache can serve what goes by precompiled headers.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  target_compile_options(fettle_options INTERFACE $<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>
-    -Wno-deprecated-declarations) # the standard library's own, in std::stable_sort
-else()
-  target_compile_options(fettle_options INTERFACE -fpch-preprocess
-    $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>) # it takes files compiled together for headers
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  target_compile_options(fettle_options INTERFACE -fpch-preprocess # the compiler cache needs it
+    --param=ggc-min-heapsize=1500000 # KiB that the compiler may take before it spends time on collecting garbage
+    $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage> # it takes files compiled together for headers
+    $<$<COMPILE_LANGUAGE:CXX>:-Wno-dangling-reference>) # it reports each lookup whose key is a temporary
 endif()
-if(FETTLE_WERROR)
+# Another system's compiler or libraries may warn about more, which must not stop a user's build.
+if(FETTLE_WERROR AND FETTLE_ON_DEBIAN_12)
   target_compile_options(fettle_options INTERFACE -Werror)
 endif()
-set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
+set(CMAKE_CXX_FLAGS_DEBUG "-O0")
 set(CMAKE_C_FLAGS_DEBUG "-O1 -g1")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -ffunction-sections -fdata-sections")
 set(CMAKE_C_FLAGS_RELEASE "-O2 -ffunction-sections -fdata-sections")
 set(CMAKE_EXE_LINKER_FLAGS_RELEASE -Wl,--gc-sections)
-set(FETTLE_ASAN_OPTIONS -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -O0)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  # These take a third of the tests' time, and find little that the address sanitizer would not.
-  list(APPEND FETTLE_ASAN_OPTIONS -fno-sanitize=null,alignment,vptr,function,object-size)
-endif()
+# The checks that are left out take a third of the tests' time, and find little that the address sanitizer would not.
+set(FETTLE_ASAN_OPTIONS -fsanitize=address,undefined -fno-sanitize=null,alignment,vptr,object-size
+  -fno-sanitize-recover=all -fno-omit-frame-pointer -O0)
 if(FETTLE_SANITIZE STREQUAL "address")
   add_compile_options(${FETTLE_ASAN_OPTIONS})
   add_link_options(-fsanitize=address,undefined)
@@ -80,14 +80,6 @@ if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" OR CMAKE_CXX_FLAGS MATCHES "(^| 
   add_compile_options(-fsigned-char -ffp-contract=off)
 endif()
 
-# Some forty programs are linked; gold (of binutils) and lld take half the time of the default linker.
-find_program(FETTLE_GOLD ld.gold)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  add_link_options(-fuse-ld=lld)
-elseif(FETTLE_GOLD AND CMAKE_BUILD_TYPE STREQUAL "Debug")
-  add_link_options(-fuse-ld=gold)
-endif()
-
 # Every library we use (docs/dev/dependencies.md says why).
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
@@ -95,9 +87,6 @@ find_package(OpenSSL 3.0 REQUIRED)
 find_package(CURL REQUIRED)
 find_package(SQLite3 REQUIRED)
 find_package(yaml-cpp CONFIG REQUIRED)
-if(NOT TARGET yaml-cpp) # 0.8 renamed it
-  add_library(yaml-cpp ALIAS yaml-cpp::yaml-cpp)
-endif()
 find_package(nlohmann_json CONFIG REQUIRED)
 find_package(CLI11 CONFIG REQUIRED)
 find_path(FETTLE_SPDLOG_INCLUDE spdlog/async_logger.h REQUIRED) # headers only, as is its fmt
@@ -124,51 +113,43 @@ else()
   target_include_directories(llhttp SYSTEM PUBLIC ${FETTLE_LLHTTP_INCLUDE})
 endif()
 
-# fettle_precompile(TARGET <header> ... [OURS header ...] [INCLUDES flag ...]): precompiled headers for other
-# targets to reuse. They must have the same optimisation, and agree about FETTLE_MUTANTS. Only Clang
-# precompiles OURS. INCLUDES repeats the target's own include flags, for the compiler cache.
+# fettle_precompile(TARGET <header> ... [INCLUDES flag ...]): precompiled headers for other targets to reuse.
+# Those must have the same optimisation, and agree about FETTLE_MUTANTS. INCLUDES repeats the target's own
+# include flags, for the compiler cache.
 set(CMAKE_PCH_WARN_INVALID OFF)
 set(CMAKE_PCH_PROLOGUE "") # the default would turn off the warnings in our headers
 file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cc CONTENT "")
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
-endif()
 function(fettle_precompile target)
-  cmake_parse_arguments(arg "" "" "OURS;INCLUDES" ${ARGN})
-  set(headers <algorithm> <array> <chrono> <cstdint> <deque> <expected> <functional> <map> <memory>
-    <optional> <set> <sstream> <string> <string_view> <utility> <variant> <vector>
-    ${arg_UNPARSED_ARGUMENTS})
+  cmake_parse_arguments(arg "" "" "INCLUDES" ${ARGN})
   add_library(${target} OBJECT ${CMAKE_BINARY_DIR}/empty.cc)
   target_link_libraries(${target} PRIVATE fettle_options)
-  target_precompile_headers(${target} PRIVATE ${headers})
-  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  target_precompile_headers(${target} PRIVATE <algorithm> <array> <chrono> <cstdint> <deque> <expected> <format>
+    <functional> <map> <memory> <optional> <ranges> <set> <sstream> <string> <string_view> <utility> <variant>
+    <vector> ${arg_UNPARSED_ARGUMENTS})
+  # Precompiled headers contain the paths of their clone, so they are not cached themselves. For the files
+  # that use them, the compiler cache compares the headers' text, in the file beside them.
+  set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
-  target_precompile_headers(${target} PRIVATE ${arg_OURS})
-  # Clang's precompiled headers contain the paths of their clone, so they are not cached themselves. For
-  # the files that use them, the compiler cache compares the headers' text, in the file beside them.
-  set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")
   set(header ${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/cmake_pch.hxx)
-  if(CMAKE_CROSSCOMPILING)
-    set(cross --target=${CMAKE_CXX_COMPILER_TARGET} --sysroot=${CMAKE_SYSROOT})
-  endif()
-  add_custom_command(OUTPUT ${header}.pch.sum DEPENDS ${header} DEPFILE ${header}.d VERBATIM
-    COMMAND ${CMAKE_CXX_COMPILER} ${cross} -std=c++23 ${arg_INCLUDES} -I${CMAKE_SOURCE_DIR} -I${CMAKE_SOURCE_DIR}/lib
-      -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=. -E -P -dD -xc++ ${header} -o ${header}.pch.sum
-      -MD -MF ${header}.d -MT ${header}.pch.sum)
-  target_sources(${target} PRIVATE ${header}.pch.sum)
+  separate_arguments(flags UNIX_COMMAND "${CMAKE_CXX_FLAGS}")
+  add_custom_command(OUTPUT ${header}.gch.sum DEPENDS ${header} DEPFILE ${header}.d VERBATIM
+    COMMAND ${CMAKE_CXX_COMPILER} ${flags} -std=c++23 ${arg_INCLUDES} -I${CMAKE_SOURCE_DIR} -I${CMAKE_SOURCE_DIR}/lib
+      -fmacro-prefix-map=${CMAKE_SOURCE_DIR}=. -E -P -dD -xc++ ${header} -o ${header}.gch.sum
+      -MD -MF ${header}.d -MT ${header}.gch.sum)
+  target_sources(${target} PRIVATE ${header}.gch.sum)
 endfunction()
 
 # Parsing these takes several seconds for each file, above all for the replicated state and its commands.
 set(FETTLE_STATE_HEADERS ${CMAKE_SOURCE_DIR}/lib/core/state/applying.h
   ${CMAKE_SOURCE_DIR}/lib/core/state/command.h)
 fettle_precompile(fettle_headers <filesystem> <nlohmann/json.hpp>)
-fettle_precompile(fettle_state_headers <filesystem> <nlohmann/json.hpp> OURS ${FETTLE_STATE_HEADERS})
+fettle_precompile(fettle_state_headers <filesystem> <nlohmann/json.hpp> ${FETTLE_STATE_HEADERS})
 if(BUILD_TESTING)
   # Put a new header first in its list. CMake gives the generated header the time of the first file,
   # so existing build folders would miss one that is appended.
-  fettle_precompile(fettle_test_headers <filesystem> <nlohmann/json.hpp> <gtest/gtest.h>
-    OURS ${CMAKE_SOURCE_DIR}/tests/support/common_templates.h ${FETTLE_STATE_HEADERS})
+  fettle_precompile(fettle_test_headers <filesystem> <nlohmann/json.hpp> <gtest/gtest.h> ${FETTLE_STATE_HEADERS})
   target_link_libraries(fettle_test_headers PRIVATE GTest::gtest)
 endif()
 

@@ -28,7 +28,7 @@ if(FETTLE_PORTABLE)
   install(FILES ${FETTLE_PRIVATE_COPIES} DESTINATION ${FETTLE_PRIVATE_DIR})
   # The licences and versions of the private libraries, and of what is compiled into the programs.
   set(contained /usr/include/CLI/CLI.hpp /usr/include/fmt/format.h /usr/include/nlohmann/json.hpp
-    /usr/include/spdlog/spdlog.h /usr/share/llhttp/llhttp.c ${FETTLE_PRIVATE_ORIGINALS})
+    /usr/include/spdlog/spdlog.h /usr/share/llhttp/llhttp.c ${FETTLE_YAML_ARCHIVE} ${FETTLE_PRIVATE_ORIGINALS})
   list(JOIN contained "\" \"" contained)
   install(CODE "execute_process(COMMAND \"${CMAKE_CURRENT_SOURCE_DIR}/add_licenses.sh\"
     \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DOCDIR}/licenses\" \"${CMAKE_SYSROOT}/\"

@@ -1,15 +1,12 @@
-# The presets' toolchain: the oldest installed Clang from version 19 on. Earlier ones cannot use
-# libstdc++'s <expected>.
-foreach(version RANGE 19 40)
-  find_program(FETTLE_CLANG clang-${version})
-endforeach()
-find_program(FETTLE_CLANG clang REQUIRED)
-set(CMAKE_C_COMPILER ${FETTLE_CLANG} CACHE FILEPATH "C compiler")
-string(REGEX REPLACE "clang([-0-9]*)$" "clang++\\1" compiler ${FETTLE_CLANG})
-set(CMAKE_CXX_COMPILER ${compiler} CACHE FILEPATH "C++ compiler")
+# The toolchain of lint, fuzzing and cross builds: Clang 22 with the standard library of GCC 16.
+include(${CMAKE_CURRENT_LIST_DIR}/gcc.cmake)
+set(CMAKE_C_COMPILER clang-22)
+set(CMAKE_CXX_COMPILER clang++-22)
+set(CMAKE_LINKER_TYPE LLD)
 
-# FETTLE_CROSS is aarch64 or x86_64, and CMAKE_SYSROOT a folder of make_sysroot.sh.
-list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES FETTLE_CLANG FETTLE_CROSS)
+# FETTLE_CROSS is aarch64 or x86_64. CMAKE_SYSROOT is then a folder of make_sysroot.sh, with GCC's
+# libraries for that processor in gcc/.
+list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES FETTLE_CROSS)
 if(FETTLE_CROSS)
   set(CMAKE_SYSTEM_NAME Linux)
   set(CMAKE_SYSTEM_PROCESSOR ${FETTLE_CROSS})
@@ -23,4 +20,10 @@ if(FETTLE_CROSS)
   set(ENV{PKG_CONFIG_SYSROOT_DIR} ${CMAKE_SYSROOT})
   set(ENV{PKG_CONFIG_LIBDIR} ${CMAKE_SYSROOT}/usr/lib/${FETTLE_CROSS}-linux-gnu/pkgconfig)
   unset(ENV{PKG_CONFIG_PATH})
+  file(GLOB libgcc ${CMAKE_SYSROOT}/gcc/lib/gcc/*/*/libgcc.a)
+else()
+  execute_process(COMMAND ${FETTLE_GXX} -print-libgcc-file-name OUTPUT_VARIABLE libgcc OUTPUT_STRIP_TRAILING_WHITESPACE)
 endif()
+cmake_path(GET libgcc PARENT_PATH gcc_folder)
+set(CMAKE_C_FLAGS_INIT --gcc-install-dir=${gcc_folder})
+set(CMAKE_CXX_FLAGS_INIT --gcc-install-dir=${gcc_folder})

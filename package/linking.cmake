@@ -1,11 +1,10 @@
 # How the programs are linked. A build on Debian 12 is portable: it also runs on Ubuntu 22.04, RHEL 9 and
 # later (docs/dev/dependencies.md). A build on another system uses that system's libraries.
-execute_process(COMMAND bash -c ". package/system.sh && system_name" WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-  OUTPUT_VARIABLE system OUTPUT_STRIP_TRAILING_WHITESPACE)
-string(COMPARE EQUAL "${system}" "debian 12" on_debian_12)
-option(FETTLE_PORTABLE "Make programs that also run on other systems; needs Debian 12" ${on_debian_12})
+option(FETTLE_PORTABLE "Make programs that also run on other systems; needs Debian 12" ${FETTLE_ON_DEBIAN_12})
 if(NOT FETTLE_PORTABLE)
   add_library(fettle::curl ALIAS CURL::libcurl)
+  add_library(fettle::yaml INTERFACE IMPORTED)
+  target_link_libraries(fettle::yaml INTERFACE ${YAML_CPP_LIBRARIES})
   return()
 endif()
 
@@ -24,13 +23,18 @@ set_target_properties(curl_stub PROPERTIES NO_SONAME ON LINK_OPTIONS -Wl,-soname
 target_include_directories(curl_stub SYSTEM INTERFACE ${CURL_INCLUDE_DIRS})
 add_library(fettle::curl ALIAS curl_stub)
 
+# The shared yaml-cpp would bring the host's libstdc++ beside our own, and throw exceptions between the two.
+find_library(FETTLE_YAML_ARCHIVE libyaml-cpp.a REQUIRED)
+add_library(fettle::yaml INTERFACE IMPORTED)
+target_link_libraries(fettle::yaml INTERFACE ${FETTLE_YAML_ARCHIVE})
+
 add_library(link_shims OBJECT ${CMAKE_CURRENT_LIST_DIR}/link_shims.c)
 target_compile_options(link_shims PRIVATE -Wall -Wextra $<$<BOOL:${FETTLE_WERROR}>:-Werror>)
 
 # Libraries that differ between these systems, or that one of them lacks, are installed in this folder.
 # The build has the folder too, so that programs which were built in a Debian 12 tree run on its host.
 set(FETTLE_PRIVATE_DIR lib/fettle)
-foreach(name sqlite3 uv websockets websockets-evlib_uv yaml-cpp)
+foreach(name sqlite3 uv websockets websockets-evlib_uv)
   find_library(FETTLE_LIBRARY_${name} ${name} REQUIRED)
   execute_process(COMMAND objdump -p ${FETTLE_LIBRARY_${name}} OUTPUT_VARIABLE dump COMMAND_ERROR_IS_FATAL ANY)
   string(REGEX REPLACE ".*SONAME +([^\n]+).*" "\\1" soname "${dump}")
@@ -50,6 +54,9 @@ function(fettle_portable)
     add_dependencies(${program} private_libraries)
     target_link_libraries(${program} PRIVATE link_shims)
     target_link_options(${program} PRIVATE -Wl,--export-dynamic-symbol=lws_plugins_init)
+    if(NOT FETTLE_SANITIZE) # the sanitizers intercept functions of the shared library
+      target_link_options(${program} PRIVATE -static-libstdc++ -static-libgcc)
+    endif()
     set_target_properties(${program} PROPERTIES BUILD_WITH_INSTALL_RPATH ON
       INSTALL_RPATH "$ORIGIN/../${FETTLE_PRIVATE_DIR}")
   endforeach()

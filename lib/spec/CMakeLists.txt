@@ -9,6 +9,6 @@ add_custom_command(
           -P ${CMAKE_CURRENT_SOURCE_DIR}/engine_files.cmake
   DEPENDS engine_files.cmake ${engines} VERBATIM)
 
-fettle_library(spec SOURCES ${spec_sources} ${built_in} LINKS fettle_core fettle_base yaml-cpp)
+fettle_library(spec SOURCES ${spec_sources} ${built_in} LINKS fettle_core fettle_base fettle::yaml)
 fettle_library(spec_edit SOURCES edit/joining_host.cc edit/joining_parts.cc edit/new_service.cc
   edit/yaml_edit.cc LINKS fettle_spec)

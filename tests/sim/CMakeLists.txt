@@ -36,16 +36,14 @@ add_executable(fettle-sim ${sim_sources} ${borrowed}
   $<TARGET_OBJECTS:fettle_noise> $<TARGET_OBJECTS:fettle_fleets> $<TARGET_OBJECTS:fettle_spec>
   $<TARGET_OBJECTS:fettle_store>)
 target_link_libraries(fettle-sim PRIVATE fettle_group_mutants fettle_gateway_mutants
-  CLI11::CLI11 nlohmann_json::nlohmann_json SQLite3::SQLite3 yaml-cpp)
+  CLI11::CLI11 nlohmann_json::nlohmann_json SQLite3::SQLite3 fettle::yaml)
 # The linker takes the first copy of a template, and those of fettle_spec are less optimised.
 target_link_options(fettle-sim PRIVATE
   LINKER:--whole-archive,$<TARGET_FILE:fettle_core_mutants>,--no-whole-archive)
 
-# With little inlining, a debug build of these takes a little over half as long as with -O2.
-set(optimised $<$<CONFIG:Debug>:-O1>
-  "$<$<AND:$<CONFIG:Debug>,$<CXX_COMPILER_ID:Clang>>:SHELL:-mllvm -inline-threshold=25>")
+set(optimised $<$<CONFIG:Debug>:-O1>)
 string(REPLACE ${CMAKE_SOURCE_DIR} ${FETTLE_MUTANT_COPY} state_headers "${FETTLE_STATE_HEADERS}")
-fettle_precompile(fettle_sim_headers OURS ${state_headers} INCLUDES ${FETTLE_MUTANT_INCLUDES})
+fettle_precompile(fettle_sim_headers ${state_headers} INCLUDES ${FETTLE_MUTANT_INCLUDES})
 target_link_libraries(fettle_sim_headers PRIVATE fettle_mutant_options)
 target_compile_options(fettle_sim_headers PRIVATE ${optimised})
 foreach(target fettle_core_mutants fettle_raft_mutants fettle_group_mutants fettle_gateway_mutants

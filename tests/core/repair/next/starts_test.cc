@@ -313,7 +313,7 @@ int spin_until_restart(Host& host) {
 }
 
 TEST(SpinningStart, ItGetsThreeMinutesOrTwoGoodStartsAndThenThePatienceDoubles) {
-  for (const auto [good, limit] : {std::pair(10, 180), std::pair(150, 300)}) {
+  for (const auto& [good, limit] : {std::pair(10, 180), std::pair(150, 300)}) {
     Host host(slow_starters({"a"}));
     crash_after_good_start(host, seconds(good));
     EXPECT_EQ(spin_until_restart(host), limit);
