@@ -53,11 +53,11 @@ fettle_test(core_stories_test SOURCES stories_main.cc ${stories} LINKS fettle_co
 set_target_properties(core_stories_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 set_property(TEST core_stories_test APPEND PROPERTY LABELS slow)
 add_test(NAME engine_stories_recorded COMMAND core_stories_test --gtest_brief=1
-  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level7/stories.txt)
+  --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level8/stories.txt)
 set(recorded engine_stories_recorded)
 # At earlier levels, ./dev test compares every decision with the recording. It leaves the check of other
 # wordings to the slow tests: that check triples the time, and only the newest level gets new rules.
-foreach(level 1 2 3 4 5 6)
+foreach(level 1 2 3 4 5 6 7)
   set(stories_of_level core_stories_test --gtest_brief=1
     --level ${level} --recorded ${CMAKE_CURRENT_SOURCE_DIR}/data/level${level}/stories.txt)
   add_test(NAME engine_stories_level_${level} COMMAND ${stories_of_level} --reword no)

@@ -377,6 +377,8 @@ void Engine::hash_if_due(Index before, Applied& applied) {
   if (before.value / bounds_.hash_every == index.value / bounds_.hash_every) return;
   const std::uint64_t hash = digest();
   expect_hashes(state_, index);
+  // Earlier releases hash the sentences of level 1 too, so their hashes and ours cannot be compared.
+  if (state_.level < kGateFreeWording) return;
   hashes_.emplace(index, hash);
   if (hashes_.size() > kHashesKept) hashes_.erase(hashes_.begin());
   applied.effects.emplace_back(effect::HashDue{index, hash});
@@ -444,7 +446,7 @@ std::vector<DirectorWatch> Engine::director_watches(const std::string& member) c
 
 std::uint64_t Engine::digest() const {
   Writer writer;
-  writer.omits_prose = state_.level >= kGateFreeWording;
+  writer.omits_prose = true;
   writer(state_);
   const std::string bytes = writer.take();
   bytes_ = bytes.size() + writer.omitted;

@@ -81,8 +81,8 @@ class Engine {
   /// Less room, for a test.
   void set_room(std::size_t bytes) { room_ = bytes; }
 
-  /// A stable hash of the state; equal on every voter at the same index. From kGateFreeWording on
-  /// it leaves out sentences for people.
+  /// A stable hash of the state; equal on every voter at the same index. It leaves out sentences
+  /// for people.
   std::uint64_t digest() const;
 
   /// The whole state as bytes, for a snapshot.

@@ -11,7 +11,7 @@
 namespace fettle::core {
 
 /// The highest engine level that this version supports (cluster/level.h).
-inline constexpr std::uint32_t kEngineLevel = 7;
+inline constexpr std::uint32_t kEngineLevel = 8;
 
 // Level 1: the release at commit d0984e1. It has no gates.
 
@@ -153,7 +153,7 @@ inline constexpr std::uint32_t kGateScriptsInStarts = 6;
 /// `judge_by_work`, and a probe's `queue`. An `http` probe that posts is a canary.
 inline constexpr std::uint32_t kGateAnyServer = 6;
 
-// Level 7: release 0.7.0.
+// Level 7: release 0.7.0, at commit 63582a00.
 /// A node's activity can say that only some of its GPUs work (model/activity.h).
 inline constexpr std::uint32_t kGateSomeGpusWork = 7;
 /// A canary whose stream fails degrades a node, also if it has never passed (health/canaries.h).
@@ -194,5 +194,7 @@ inline constexpr std::uint32_t kGateHostMaintenance = 7;
 inline constexpr std::uint32_t kGateDiagnosis = 7;
 /// An alert begins with what users experience (paging/page_text.h).
 inline constexpr std::uint32_t kGatePlainAlerts = 7;
+
+// Level 8: not released yet.
 
 }  // namespace fettle::core

@@ -39,7 +39,7 @@ TEST(Level, IsRaisedOnlyOnceEveryVoterSupportsIt) {
   EngineStory story = newer_story();
   story.meets(facts_of(story, "m3", kEngineLevel));
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), std::nullopt);
-  EXPECT_EQ(story.tell(command::RaiseLevel{kNewer}).text, "needs engine level 8; m3 supports 7");
+  EXPECT_EQ(story.tell(command::RaiseLevel{kNewer}).text, "needs engine level 9; m3 supports 8");
   EXPECT_EQ(story.engine.state().level, kEngineLevel);
   story.meets(facts_of(story, "m3", kNewer));
   EXPECT_EQ(level_to_raise(story.engine.state(), kNewer), kNewer);
@@ -53,7 +53,7 @@ TEST(Level, IsNotRaisedBeforeAVoterHasSaidWhatItSupports) {
   EngineStory story = newer_story();
   story.engine.configure(Index{++story.index}, {"m1", "m2", "m3", "m4"});
   EXPECT_EQ(story.tell(command::RaiseLevel{kNewer}).text,
-            "needs engine level 8; m4 has not said yet what it supports");
+            "needs engine level 9; m4 has not said yet what it supports");
 }
 
 TEST(Level, WaitsForAnOlderAgentUnlessThatIsLost) {
@@ -88,7 +88,7 @@ TEST(Level, AnEntryBeyondItsVersionStopsAVoterBeforeAnythingIsApplied) {
   Engine old;
   const LogEntry entry{.level = kNewer, .command = command::Wake{}};
   const Applied applied = old.apply(Index{7}, entry);
-  EXPECT_EQ(applied.halt, "entry 7: an entry needs engine level 8; this version supports up to 7");
+  EXPECT_EQ(applied.halt, "entry 7: an entry needs engine level 9; this version supports up to 8");
   EXPECT_EQ(old.state().applied, Index{});
 }
 
@@ -99,7 +99,7 @@ TEST(Level, TheBytesOfAnEntryOfAHigherLevelNeedNotBeKnown) {
   const auto read = decode_entry(bytes);
   ASSERT_FALSE(read.has_value());
   EXPECT_EQ(read.error().code, Code::Refused);
-  EXPECT_EQ(read.error().what, "an entry needs engine level 8; this version supports up to 7");
+  EXPECT_EQ(read.error().what, "an entry needs engine level 9; this version supports up to 8");
 }
 
 TEST(Level, ASnapshotOfAHigherLevelIsRefused) {
