@@ -1,9 +1,8 @@
 #include "daemon/voter/windows.h"
 
 #include "core/model/calendar.h"
-#include "core/repair/at_hand.h"
 #include "daemon/common/log.h"
-#include "io/loop/files.h"
+#include "daemon/common/time_zones.h"
 
 namespace fettle::daemon {
 
@@ -18,8 +17,8 @@ std::map<std::string, core::Duration> Windows::left(const std::vector<core::Wind
   std::map<std::string, core::Duration> left;
   const core::WallTime now = io::Loop::wall_now();
   for (const core::WindowSpec& window : windows) {
-    const auto& zone = zone_of(window.location);
-    if (!zone) continue;
+    const auto* zone = zone_of(window.location);
+    if (zone == nullptr) continue;
     left[window.name] = core::open_for(window, *zone, now).value_or(core::Duration{0});
   }
   return left;
@@ -30,8 +29,8 @@ std::map<std::string, core::DrillClock> Windows::clocks(
   std::map<std::string, core::DrillClock> clocks;
   const core::WallTime now = io::Loop::wall_now();
   for (const core::DrillSpec& drill : drills) {
-    const auto& zone = zone_of(drill.location);
-    if (!zone) continue;
+    const auto* zone = zone_of(drill.location);
+    if (zone == nullptr) continue;
     core::DrillClock& clock = clocks[drill.name];
     clock.works = core::is_working_time(*zone, now);
     const auto schedule = core::parse_schedule(drill.schedule);
@@ -40,22 +39,17 @@ std::map<std::string, core::DrillClock> Windows::clocks(
   return clocks;
 }
 
-const std::optional<core::TimeZone>& Windows::zone_of(const std::string& location) {
+const std::chrono::time_zone* Windows::zone_of(const std::string& location) {
   const Zone& place = zones_[location];
   if (place.asked.ns == 0 || io::Loop::now() - place.asked >= kReadEvery) read(location);
   return place.zone;
 }
 
 void Windows::read(const std::string& location) {
-  constexpr std::size_t kBytesMax = 1024U * 1024;
   zones_[location].asked = io::Loop::now();
-  auto found = std::make_shared<Result<core::TimeZone>>(core::TimeZone());
+  auto found = std::make_shared<Result<const std::chrono::time_zone*>>();
   const bool queued = worker_.submit(
-      loop_,
-      [found, file = core::zone_file(location)] {
-        const auto bytes = io::read_file(file, kBytesMax);
-        *found = bytes ? core::TimeZone::read(*bytes) : std::unexpected(bytes.error());
-      },
+      loop_, [found, location] { *found = find_time_zone(location); },
       [this, alive = alive_, found, location] {
         if (!*alive) return;
         if (*found) {

@@ -3,14 +3,13 @@
 // and again every hour, for they change now and then.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "core/model/model.h"
-#include "core/model/time_zone.h"
 #include "core/planned/drills.h"
 #include "io/loop/loop.h"
 #include "io/loop/worker.h"
@@ -37,10 +36,10 @@ class Windows {
 
  private:
   struct Zone {
-    std::optional<core::TimeZone> zone;
+    const std::chrono::time_zone* zone = nullptr;
     core::Time asked;
   };
-  const std::optional<core::TimeZone>& zone_of(const std::string& location);
+  const std::chrono::time_zone* zone_of(const std::string& location);
   void read(const std::string& location);
 
   io::Loop& loop_;

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "daemon/common/time_zones.h"
 #include "io/host/accounts.h"
 #include "io/loop/files.h"
 #include "io/net/system_ca.h"
@@ -90,12 +91,11 @@ void AtHand::look_at_files(const core::NeededThings& needed, const std::shared_p
                          "could not ask nodes now: " + file + ": " + std::strerror(errno));
         }
         for (const std::string& zone : needed.zones) {
-          const std::string file = core::zone_file(zone);
-          if (access(file.c_str(), R_OK) == 0) continue;
-          found->emplace("zone/" + zone, "maintenance windows of " + zone +
-                                             " never open, and drills never begin: " + file + ": " +
-                                             std::strerror(errno) +
-                                             ". Install tzdata, or correct `location`");
+          const auto known = find_time_zone(zone);
+          if (known) continue;
+          found->emplace("zone/" + zone,
+                         "maintenance windows of " + zone +
+                             " never open, and drills never begin: " + known.error().what);
         }
       },
       [this, alive = alive_, found, round] {

@@ -5,7 +5,7 @@
 #include "core/model/line_pattern.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/unit_name.h"
-#include "core/repair/at_hand.h"
+#include "daemon/common/time_zones.h"
 #include "io/host/engine_link.h"
 #include "io/host/proc_files.h"
 
@@ -80,21 +80,17 @@ void TriggerWatcher::watch(const std::vector<core::Watch>& watches) {
 }
 
 void TriggerWatcher::load_zone(const std::string& location) {
-  constexpr std::size_t kZoneBytesMax = std::size_t{1} << 20U;
   if (zones_.contains(location) || !zone_problems_->emplace(location, "").second) return;
-  auto bytes = std::make_shared<std::string>();
+  auto found = std::make_shared<Result<const std::chrono::time_zone*>>();
   thread().submit(
-      host_.loop(),
-      [bytes, location] {
-        *bytes = io::read_file(core::zone_file(location), kZoneBytesMax).value_or("");
-      },
-      [this, bytes, location, alive = std::weak_ptr(zone_problems_)] {
+      host_.loop(), [found, location] { *found = find_time_zone(location); },
+      [this, found, location, alive = std::weak_ptr(zone_problems_)] {
         if (alive.expired()) return;
-        if (const auto zone = core::TimeZone::read(*bytes)) {
-          zones_.emplace(location, *zone);
+        if (*found) {
+          zones_.emplace(location, **found);
         } else {
           (*zone_problems_)[location] =
-              "no schedule of " + location + " fires: install tzdata, or correct `location`";
+              "no schedule of " + location + " fires: " + found->error().what;
         }
       });
 }

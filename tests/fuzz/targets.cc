@@ -44,7 +44,6 @@ std::span<const Target> targets() {
       Target{"snapshots", run_snapshots, snapshot_seeds},
       Target{"spec_files", run_spec_files},
       Target{"templates", run_templates},
-      Target{"time_zones", run_time_zones},
       Target{"unit_files", run_unit_files},
       Target{"unit_names", run_unit_names},
       Target{"up_files", run_up_files},

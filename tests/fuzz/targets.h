@@ -73,7 +73,6 @@ bool run_container_api(std::string_view input);
 bool run_kernel_records(std::string_view input);
 bool run_smtp_replies(std::string_view input);
 bool run_spec_files(std::string_view input);
-bool run_time_zones(std::string_view input);
 bool run_drm_usage(std::string_view input);
 bool run_xids(std::string_view input);
 

@@ -9,7 +9,6 @@
 #include "base/text.h"
 #include "cli/setup/haproxy.h"
 #include "core/detect/xid.h"
-#include "core/model/calendar.h"
 #include "core/model/ip_range.h"
 #include "core/model/template.h"
 #include "core/model/urls.h"
@@ -322,24 +321,6 @@ bool run_spec_files(std::string_view input) {
   // The group stores the sources, and an operator may apply them again.
   const spec::Parsed again = spec::parse(parsed.spec->sources, spec::Strictness::Apply);
   FETTLE_ASSERT(again.spec && encode(*again.spec) == encode(*parsed.spec));
-  return true;
-}
-
-bool run_time_zones(std::string_view input) {
-  using std::chrono::days;
-  using std::chrono::milliseconds;
-  const auto zone = core::TimeZone::read(input);
-  if (!zone) return false;
-  const core::WindowSpec window{.weekdays = {"sunday"}, .times = "02:00-04:00"};
-  // 1970, two Sundays of 2026 on which Europe changes its clocks, and two seasons of 2100.
-  for (const int day : {0, 20'541, 20'751, 47'482, 47'663}) {
-    const core::WallTime now{milliseconds(days(day)).count()};
-    FETTLE_ASSERT(std::chrono::abs(zone->offset_at(now)) < std::chrono::hours(26));
-    const auto open = core::open_for(window, *zone, now);
-    FETTLE_ASSERT(!open || (*open > core::Duration{0} && *open < days(3)));
-    const milliseconds ago(now.ms - core::newest_of(core::Schedule{}, *zone, now).ms);
-    FETTLE_ASSERT(ago >= days(0) && ago < days(4));
-  }
   return true;
 }
 

@@ -42,7 +42,7 @@ std::optional<Firing> newest_of_schedule(const TriggerSpec& trigger, WallTime no
   const auto schedule = parse_schedule(trigger.schedule);
   const auto zone = zones.find(trigger.location);
   if (!schedule || zone == zones.end()) return std::nullopt;
-  return Firing{newest_of(*schedule, zone->second, now)};
+  return Firing{newest_of(*schedule, *zone->second, now)};
 }
 
 }  // namespace

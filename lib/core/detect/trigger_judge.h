@@ -1,10 +1,11 @@
 // TriggerJudge: evaluates the triggers `when`, `log` and `schedule` of one node. Pure.
 #pragma once
 
+#include <chrono>
+
 #include "core/model/expression.h"
 #include "core/model/firing.h"
 #include "core/model/sample.h"
-#include "core/model/time_zone.h"
 
 namespace fettle::core {
 
@@ -19,7 +20,7 @@ class TriggerJudge {
   static constexpr std::int64_t kStartLastsMs = 3'600'000;
   /// A trigger fires at most once in this time, which bounds the entries of the replicated log.
   static constexpr std::int64_t kFiresEveryMs = 10'000;
-  using Zones = std::map<std::string, TimeZone>;
+  using Zones = std::map<std::string, const std::chrono::time_zone*>;
 
   /// A trigger that stays the same keeps its state.
   void watch(const TriggerWatches& watches);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <ranges>
 #include <string>
 
 namespace fettle::core {
@@ -25,34 +24,25 @@ std::optional<minutes> time_of_day(std::string_view text) {
   return fits ? std::optional(time) : std::nullopt;
 }
 
-/// When clocks there first show `wanted`, which is a time without its zone, or a later one.
-WallTime first_shown(const TimeZone& zone, std::chrono::sys_seconds wanted) {
-  constexpr std::int64_t kDay = 86'400;
-  const std::int64_t shown = wanted.time_since_epoch().count();
-  const auto offset_at = [&](std::int64_t at) {
-    return std::int64_t{zone.offset_at({at * 1000}).count()};
-  };
-  const auto too_early = [&](std::int64_t at) { return at + offset_at(at) < shown; };
-  const auto [least, most] = std::minmax({offset_at(shown - kDay), offset_at(shown + kDay)});
-  const std::int64_t first = shown - most;
-  if (!too_early(first)) return {first * 1000};  // clocks that are set back may show it again
-  const auto between = std::views::iota(first, shown - least + 1);
-  return {*std::ranges::partition_point(between, too_early) * 1000};
+/// When clocks there first show `wanted`, or a later time if they skip it.
+WallTime first_shown(const std::chrono::time_zone& zone, std::chrono::local_seconds wanted) {
+  const auto at = zone.to_sys(wanted, std::chrono::choose::earliest);
+  return {at.time_since_epoch() / std::chrono::milliseconds(1)};
 }
 
 constexpr std::array<std::string_view, 7> kWeekdays{"sunday",   "monday", "tuesday", "wednesday",
                                                     "thursday", "friday", "saturday"};
 
-std::string_view weekday_of(std::chrono::sys_days day) {
+std::string_view weekday_of(std::chrono::local_days day) {
   return kWeekdays.at(std::chrono::weekday{day}.c_encoding());
 }
 
-bool begins_on(const WindowSpec& window, std::chrono::sys_days day) {
+bool begins_on(const WindowSpec& window, std::chrono::local_days day) {
   return window.weekdays.empty() ||
          std::ranges::find(window.weekdays, weekday_of(day)) != window.weekdays.end();
 }
 
-bool begins_on(const Schedule& schedule, std::chrono::sys_days day) {
+bool begins_on(const Schedule& schedule, std::chrono::local_days day) {
   using Every = Schedule::Every;
   if (schedule.every == Every::Day) return true;
   if (schedule.weekday != weekday_of(day)) return false;
@@ -63,9 +53,10 @@ bool begins_on(const Schedule& schedule, std::chrono::sys_days day) {
 }
 
 /// What the clocks there show.
-std::chrono::sys_time<std::chrono::milliseconds> shown_at(const TimeZone& zone, WallTime now) {
-  return std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds(now.ms) +
-                                                          zone.offset_at(now)};
+std::chrono::local_time<std::chrono::milliseconds> shown_at(const std::chrono::time_zone& zone,
+                                                            WallTime now) {
+  return zone.to_local(
+      std::chrono::sys_time<std::chrono::milliseconds>{std::chrono::milliseconds(now.ms)});
 }
 
 }  // namespace
@@ -87,7 +78,8 @@ bool is_location(std::string_view text) {
   return plain && !text.empty() && !text.starts_with('/') && !text.ends_with('/');
 }
 
-std::optional<Duration> open_for(const WindowSpec& window, const TimeZone& zone, WallTime now) {
+std::optional<Duration> open_for(const WindowSpec& window, const std::chrono::time_zone& zone,
+                                 WallTime now) {
   using std::chrono::days;
   using std::chrono::milliseconds;
   const auto times = parse_times(window.times);
@@ -121,7 +113,7 @@ std::optional<Schedule> parse_schedule(std::string_view text) {
   return schedule;
 }
 
-WallTime newest_of(const Schedule& schedule, const TimeZone& zone, WallTime now) {
+WallTime newest_of(const Schedule& schedule, const std::chrono::time_zone& zone, WallTime now) {
   using std::chrono::days;
   constexpr int kDaysMax = 100;  // a quarter has 92 and a week more
   const auto tomorrow = std::chrono::floor<days>(shown_at(zone, now)) + days(1);
@@ -134,7 +126,7 @@ WallTime newest_of(const Schedule& schedule, const TimeZone& zone, WallTime now)
   return {};
 }
 
-bool is_working_time(const TimeZone& zone, WallTime now) {
+bool is_working_time(const std::chrono::time_zone& zone, WallTime now) {
   using std::chrono::hours;
   const auto shown = shown_at(zone, now);
   const auto today = std::chrono::floor<std::chrono::days>(shown);

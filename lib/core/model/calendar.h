@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "core/model/model.h"
-#include "core/model/time_zone.h"
 
 namespace fettle::core {
 
@@ -21,13 +20,14 @@ struct TimesOfDay {
 };
 std::optional<TimesOfDay> parse_times(std::string_view text);
 
-/// `Europe/Berlin`: what can be a file's path under /usr/share/zoneinfo.
+/// `Europe/Berlin`: the form of a time zone's name. Only a host knows whether that zone exists.
 bool is_location(std::string_view text);
 
 /// How long the window is still open; nothing: it is closed. It begins and ends when clocks there
 /// first show that time, or a later one if they are set forward over it. Windows of a week that
 /// follow each other without a gap are one.
-std::optional<Duration> open_for(const WindowSpec& window, const TimeZone& zone, WallTime now);
+std::optional<Duration> open_for(const WindowSpec& window, const std::chrono::time_zone& zone,
+                                 WallTime now);
 
 /// `daily 10:00`, `weekly, tuesday 10:00`; of a month or a quarter, the first such day.
 struct Schedule {
@@ -39,10 +39,10 @@ struct Schedule {
 std::optional<Schedule> parse_schedule(std::string_view text);
 
 /// Its newest time that is not after `now`.
-WallTime newest_of(const Schedule& schedule, const TimeZone& zone, WallTime now);
+WallTime newest_of(const Schedule& schedule, const std::chrono::time_zone& zone, WallTime now);
 
 /// Monday to friday, 9:00 to 17:00.
-bool is_working_time(const TimeZone& zone, WallTime now);
+bool is_working_time(const std::chrono::time_zone& zone, WallTime now);
 
 /// The period of a playbook's schedule `every 6h`, from a minute to a week. It counts from 1970
 /// UTC.

@@ -18,10 +18,6 @@ struct NeededThings {
   std::vector<std::string> files;     // certificates and keys, for the same
   std::vector<std::string> zones;     // locations of maintenance windows; for who may lead
 };
-/// The file that says how the clocks go there.
-inline std::string zone_file(const std::string& location) {
-  return "/usr/share/zoneinfo/" + location;
-}
 NeededThings needed_at(const State& state, const std::string& member);
 /// What a member lacks that is behind with its looks (core/detect/behind.h).
 inline std::string behind_key(const std::string& member) { return "time/" + member; }

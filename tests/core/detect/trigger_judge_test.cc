@@ -3,11 +3,9 @@
 
 #include <gtest/gtest.h>
 
-#include <fstream>
 #include <set>
 
 #include "core/detect/script_watch.h"
-#include "core/repair/at_hand.h"
 
 namespace fettle::core::trigger_judge_test {
 namespace {
@@ -31,10 +29,7 @@ struct Fires : ::testing::Test {
 };
 
 TEST_F(Fires, DailyAlsoAtATimeThatSummerTimeSkipsOrRepeats) {
-  std::ifstream file(zone_file("Europe/Berlin"));
-  zones["Europe/Berlin"] =
-      TimeZone::read(std::string(std::istreambuf_iterator(file), {})).value_or(TimeZone());
-  ASSERT_TRUE(file.is_open());
+  zones["Europe/Berlin"] = std::chrono::locate_zone("Europe/Berlin");
   TriggerSpec trigger;
   trigger.verdict = Trigger::Schedule;
   trigger.schedule = "daily 02:30";

@@ -10,35 +10,10 @@ namespace {
 
 using std::chrono::hours;
 using std::chrono::minutes;
+using std::chrono::time_zone;
 
-std::string big_endian(std::int64_t value, int bytes) {
-  std::string text;
-  for (int i = bytes - 1; i >= 0; --i) text += static_cast<char>(value >> (8 * i) & 0xff);
-  return text;
-}
-
-/// A file of one change of the clocks, long ago, and a rule for all that follows.
-std::string zone_file(const std::string& rule, std::int64_t change = -1'000'000'000) {
-  const auto header = [](std::int64_t changes, std::int64_t types, std::int64_t names) {
-    std::string text = "TZif2" + std::string(15, '\0');
-    for (const std::int64_t count :
-         {std::int64_t{0}, std::int64_t{0}, std::int64_t{0}, changes, types, names}) {
-      text += big_endian(count, 4);
-    }
-    return text;
-  };
-  const std::string type = big_endian(3600, 4) + std::string(2, '\0');
-  return header(0, 1, 4) + type + "CET" + '\0' + header(1, 1, 4) + big_endian(change, 8) +
-         std::string(1, '\0') + type + "CET" + '\0' + "\n" + rule + "\n";
-}
-
-TimeZone zone(const std::string& rule) {
-  auto read = TimeZone::read(zone_file(rule));
-  EXPECT_TRUE(read.has_value()) << rule;
-  return read.value_or(TimeZone());
-}
-
-const char* const kBerlin = "CET-1CEST,M3.5.0,M10.5.0/3";
+const time_zone& utc() { return *std::chrono::locate_zone("UTC"); }
+const time_zone& berlin() { return *std::chrono::locate_zone("Europe/Berlin"); }
 
 /// UTC.
 WallTime at(int year, unsigned month, unsigned day, int hour, int minute = 0) {
@@ -47,82 +22,41 @@ WallTime at(int year, unsigned month, unsigned day, int hour, int minute = 0) {
   return {(date.time_since_epoch() + hours(hour) + minutes(minute)) / milliseconds(1)};
 }
 
-std::string offset(const TimeZone& zone, WallTime time) {
-  return to_string(Duration(zone.offset_at(time)));
-}
-
-TEST(TimeZone, ChangesTheClocksToTheSecond) {
-  const TimeZone berlin = zone(kBerlin);
-  EXPECT_EQ(offset(berlin, at(2026, 1, 1, 0)), "1h");
-  EXPECT_EQ(offset(berlin, at(2026, 3, 29, 0, 59)), "1h");
-  EXPECT_EQ(offset(berlin, at(2026, 3, 29, 1)), "2h");
-  EXPECT_EQ(offset(berlin, at(2026, 10, 25, 0, 59)), "2h");
-  EXPECT_EQ(offset(berlin, at(2026, 10, 25, 1)), "1h");
-}
-
-TEST(TimeZone, KnowsTheSouthAndPlacesWithoutSummerTime) {
-  const TimeZone sydney = zone("AEST-10AEDT,M10.1.0,M4.1.0/3");
-  EXPECT_EQ(offset(sydney, at(2026, 1, 1, 0)), "11h");
-  EXPECT_EQ(offset(sydney, at(2026, 7, 1, 0)), "10h");
-  EXPECT_EQ(offset(zone("<+0530>-5:30"), at(2026, 7, 1, 0)), "330m");
-  EXPECT_EQ(offset(zone("<-03>3"), at(2026, 7, 1, 0)), "-3h");
-  EXPECT_EQ(offset(TimeZone(), at(2026, 7, 1, 0)), "0s");
-}
-
-TEST(TimeZone, BytesThatAreNoZoneAreRefused) {
-  const std::string whole = zone_file(kBerlin);
-  for (std::size_t size = 0; size < whole.size() - 1; ++size) {
-    EXPECT_FALSE(TimeZone::read(whole.substr(0, size)).has_value()) << size;
-  }
-  EXPECT_FALSE(TimeZone::read(zone_file("CET-1CEST,M13.5.0,M10.5.0")).has_value());
-  EXPECT_FALSE(TimeZone::read(zone_file("CET-1CEST")).has_value());
-}
-
-TEST(TimeZone, OffsetsAndHoursBeyondTheFormatsRangeAreRefused) {
-  EXPECT_EQ(offset(zone("XXX-24:59"), at(2026, 7, 1, 0)), "1499m");
-  EXPECT_EQ(offset(zone("EET-2EEST,M3.4.4/167,M10.4.4/-167"), at(2026, 7, 1, 0)), "3h");
-  for (const char* rule :
-       {"XXX-26", "XXX25", "XXX9000000000000000000", "CET-1CEST-26,M3.5.0,M10.5.0",
-        "CET-1CEST,M3.5.0/168,M10.5.0", "CET-1CEST,M4294967299.5.0,M10.5.0"}) {
-    EXPECT_FALSE(TimeZone::read(zone_file(rule)).has_value()) << rule;
-  }
-}
-
 WindowSpec sundays(const std::string& times) {
   return {.name = "patch", .nodes = {"a"}, .weekdays = {"sunday"}, .times = times};
 }
 
-std::string left(const WindowSpec& window, const TimeZone& zone, WallTime now) {
+std::string left(const WindowSpec& window, const time_zone& zone, WallTime now) {
   const auto time = open_for(window, zone, now);
   return time ? to_string(*time) : "closed";
 }
 
 TEST(Calendar, AWindowIsOpenFromItsBeginToItsEndOnItsDay) {
-  const TimeZone berlin = zone(kBerlin);
   const WindowSpec window = sundays("02:00-04:00");
-  EXPECT_EQ(left(window, berlin, at(2026, 2, 1, 0, 59)), "closed");
-  EXPECT_EQ(left(window, berlin, at(2026, 2, 1, 1)), "2h");
-  EXPECT_EQ(left(window, berlin, at(2026, 2, 1, 2, 30)), "30m");
-  EXPECT_EQ(left(window, berlin, at(2026, 2, 1, 3)), "closed");
-  EXPECT_EQ(left(window, berlin, at(2026, 2, 2, 2)), "closed") << "a monday";
+  EXPECT_EQ(left(window, berlin(), at(2026, 2, 1, 0, 59)), "closed");
+  EXPECT_EQ(left(window, berlin(), at(2026, 2, 1, 1)), "2h");
+  EXPECT_EQ(left(window, berlin(), at(2026, 2, 1, 2, 30)), "30m");
+  EXPECT_EQ(left(window, berlin(), at(2026, 2, 1, 3)), "closed");
+  EXPECT_EQ(left(window, berlin(), at(2026, 2, 2, 2)), "closed") << "a monday";
 }
 
 TEST(Calendar, AWindowOverMidnightBelongsToTheDayOnWhichItBegins) {
   const WindowSpec window = sundays("22:00-04:00");
-  EXPECT_EQ(left(window, TimeZone(), at(2026, 2, 1, 3)), "closed") << "saturday's, which is none";
-  EXPECT_EQ(left(window, TimeZone(), at(2026, 2, 1, 23)), "5h");
-  EXPECT_EQ(left(window, TimeZone(), at(2026, 2, 2, 3)), "1h");
+  EXPECT_EQ(left(window, utc(), at(2026, 2, 1, 3)), "closed") << "saturday's, which is none";
+  EXPECT_EQ(left(window, utc(), at(2026, 2, 1, 23)), "5h");
+  EXPECT_EQ(left(window, utc(), at(2026, 2, 2, 3)), "1h");
 }
 
 TEST(Calendar, WhereClocksChangeTheWindowEndsWhenTheyShowItsEnd) {
-  const TimeZone berlin = zone(kBerlin);
-  EXPECT_EQ(left(sundays("01:00-04:00"), berlin, at(2026, 3, 29, 0)), "2h") << "an hour is missing";
-  EXPECT_EQ(left(sundays("01:00-04:00"), berlin, at(2026, 10, 24, 23)), "4h") << "one comes twice";
-  EXPECT_EQ(left(sundays("02:00-04:00"), berlin, at(2026, 3, 29, 1)), "1h");
+  EXPECT_EQ(left(sundays("01:00-04:00"), berlin(), at(2026, 3, 29, 0)), "2h")
+      << "an hour is missing";
+  EXPECT_EQ(left(sundays("01:00-04:00"), berlin(), at(2026, 10, 24, 23)), "4h")
+      << "one comes twice";
+  EXPECT_EQ(left(sundays("02:00-04:00"), berlin(), at(2026, 3, 29, 1)), "1h");
 }
 
 /// When the window opens and closes in the 48 hours from then on, as clocks in Greenwich show it.
-std::string changes(const WindowSpec& window, const TimeZone& zone, WallTime from) {
+std::string changes(const WindowSpec& window, const time_zone& zone, WallTime from) {
   std::string text;
   bool open = open_for(window, zone, from).has_value();
   for (std::int64_t minute = 1; minute <= 48 * 60; ++minute) {
@@ -135,32 +69,30 @@ std::string changes(const WindowSpec& window, const TimeZone& zone, WallTime fro
 }
 
 TEST(Calendar, InBerlinsSpringAWindowEndsOnceWhenItsEndIsSkipped) {
-  const TimeZone berlin = zone(kBerlin);
   const WallTime saturday = at(2026, 3, 28, 12);  // at 01:00 UTC clocks go from 02:00 to 03:00
-  EXPECT_EQ(changes(sundays("01:00-02:30"), berlin, saturday), "opens 29T00:00 closes 29T01:00 ");
-  EXPECT_EQ(changes(sundays("02:30-04:00"), berlin, saturday), "opens 29T01:00 closes 29T02:00 ");
-  EXPECT_EQ(changes(sundays("02:00-03:00"), berlin, saturday), "") << "there is no such hour";
-  EXPECT_EQ(changes(sundays("00:00-24:00"), berlin, saturday), "opens 28T23:00 closes 29T22:00 ");
-  EXPECT_EQ(left(sundays("01:00-02:30"), berlin, at(2026, 3, 29, 0)), "1h");
+  EXPECT_EQ(changes(sundays("01:00-02:30"), berlin(), saturday), "opens 29T00:00 closes 29T01:00 ");
+  EXPECT_EQ(changes(sundays("02:30-04:00"), berlin(), saturday), "opens 29T01:00 closes 29T02:00 ");
+  EXPECT_EQ(changes(sundays("02:00-03:00"), berlin(), saturday), "") << "there is no such hour";
+  EXPECT_EQ(changes(sundays("00:00-24:00"), berlin(), saturday), "opens 28T23:00 closes 29T22:00 ");
+  EXPECT_EQ(left(sundays("01:00-02:30"), berlin(), at(2026, 3, 29, 0)), "1h");
 }
 
 TEST(Calendar, InBerlinsAutumnAWindowOpensOnceThoughClocksShowItsTimesTwice) {
-  const TimeZone berlin = zone(kBerlin);
   const WallTime saturday = at(2026, 10, 24, 12);  // at 01:00 UTC clocks go from 03:00 to 02:00
-  EXPECT_EQ(changes(sundays("01:00-02:30"), berlin, saturday), "opens 24T23:00 closes 25T00:30 ");
-  EXPECT_EQ(changes(sundays("02:30-04:00"), berlin, saturday), "opens 25T00:30 closes 25T03:00 ");
-  EXPECT_EQ(changes(sundays("02:00-03:00"), berlin, saturday), "opens 25T00:00 closes 25T02:00 ");
-  EXPECT_EQ(changes(sundays("00:00-24:00"), berlin, saturday), "opens 24T22:00 closes 25T23:00 ");
+  EXPECT_EQ(changes(sundays("01:00-02:30"), berlin(), saturday), "opens 24T23:00 closes 25T00:30 ");
+  EXPECT_EQ(changes(sundays("02:30-04:00"), berlin(), saturday), "opens 25T00:30 closes 25T03:00 ");
+  EXPECT_EQ(changes(sundays("02:00-03:00"), berlin(), saturday), "opens 25T00:00 closes 25T02:00 ");
+  EXPECT_EQ(changes(sundays("00:00-24:00"), berlin(), saturday), "opens 24T22:00 closes 25T23:00 ");
 }
 
 TEST(Calendar, WholeDaysThatFollowEachOtherAreOneWindow) {
   WindowSpec weekend = sundays("00:00-24:00");
   weekend.weekdays = {"saturday", "sunday"};
-  EXPECT_EQ(left(weekend, TimeZone(), at(2026, 1, 31, 12)), "36h") << "a saturday";
-  EXPECT_EQ(left(weekend, TimeZone(), at(2026, 2, 1, 12)), "12h");
-  EXPECT_EQ(left(weekend, TimeZone(), at(2026, 2, 2, 0)), "closed");
+  EXPECT_EQ(left(weekend, utc(), at(2026, 1, 31, 12)), "36h") << "a saturday";
+  EXPECT_EQ(left(weekend, utc(), at(2026, 2, 1, 12)), "12h");
+  EXPECT_EQ(left(weekend, utc(), at(2026, 2, 2, 0)), "closed");
   weekend.weekdays.clear();
-  EXPECT_EQ(changes(weekend, TimeZone(), at(2026, 1, 31, 12)), "") << "it is always open";
+  EXPECT_EQ(changes(weekend, utc(), at(2026, 1, 31, 12)), "") << "it is always open";
 }
 
 TEST(Calendar, TimesAreReadStrictly) {
@@ -177,7 +109,7 @@ TEST(Calendar, TimesAreReadStrictly) {
   }
 }
 
-std::string newest(const std::string& schedule, WallTime now, const TimeZone& where = {}) {
+std::string newest(const std::string& schedule, WallTime now, const time_zone& where = utc()) {
   const auto read = parse_schedule(schedule);
   return read ? to_string(newest_of(*read, where, now)) : "no schedule";
 }
@@ -195,9 +127,8 @@ TEST(Schedules, NameTheirNewestTime) {
 }
 
 TEST(Schedules, GoByTheClocksOfTheirPlace) {
-  const TimeZone berlin = zone(kBerlin);
-  EXPECT_EQ(newest("daily 10:00", at(2026, 7, 1, 9), berlin), "2026-07-01T08:00:00.000Z");
-  EXPECT_EQ(newest("daily 00:30", at(2026, 6, 30, 23), berlin), "2026-06-30T22:30:00.000Z");
+  EXPECT_EQ(newest("daily 10:00", at(2026, 7, 1, 9), berlin()), "2026-07-01T08:00:00.000Z");
+  EXPECT_EQ(newest("daily 00:30", at(2026, 6, 30, 23), berlin()), "2026-06-30T22:30:00.000Z");
 }
 
 TEST(Schedules, OtherTextsAreNone) {
@@ -209,11 +140,10 @@ TEST(Schedules, OtherTextsAreNone) {
 }
 
 TEST(Schedules, PeopleWorkFromMondayToFriday) {
-  const TimeZone berlin = zone(kBerlin);
-  EXPECT_TRUE(is_working_time(berlin, at(2026, 5, 15, 7)));
-  EXPECT_FALSE(is_working_time(berlin, at(2026, 5, 15, 6, 59)));
-  EXPECT_FALSE(is_working_time(berlin, at(2026, 5, 15, 15)));
-  EXPECT_FALSE(is_working_time(berlin, at(2026, 5, 16, 10))) << "saturday";
+  EXPECT_TRUE(is_working_time(berlin(), at(2026, 5, 15, 7)));
+  EXPECT_FALSE(is_working_time(berlin(), at(2026, 5, 15, 6, 59)));
+  EXPECT_FALSE(is_working_time(berlin(), at(2026, 5, 15, 15)));
+  EXPECT_FALSE(is_working_time(berlin(), at(2026, 5, 16, 10))) << "saturday";
 }
 
 }  // namespace
