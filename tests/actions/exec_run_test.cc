@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "actions/action.h"
+#include "io/loop/descriptor.h"
 #include "tests/actions/programs.h"
 
 namespace fettle::actions {
@@ -99,6 +100,13 @@ TEST_F(ExecRun, AProgramIsToldWhatItIsForAndInheritsNothing) {
             "FETTLE_REASON=chat-a is down: 2 of 3 observers: refused&FETTLE_RUN=17&"
             "FETTLE_SERVICE=chat&FETTLE_STEP=heal&LANG=C&"
             "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin&");
+}
+
+TEST_F(ExecRun, AProgramInheritsNoDescriptor) {
+  const io::Descriptor inheritable(dup2(STDERR_FILENO, 500));
+  ASSERT_EQ(inheritable.get(), 500);
+  const auto done = run(task({programs.script("list", "exec ls -m /proc/self/fd")}));
+  EXPECT_EQ(done.text, "exit code 0: 0, 1, 2, 3") << "3 is the folder that ls reads";
 }
 
 TEST_F(ExecRun, AtItsDeadlineTheGroupIsKilledAndWhatItDidIsInDoubt) {

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -16,7 +15,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <csignal>
@@ -24,7 +22,7 @@
 namespace fettle::io::keeper {
 namespace {
 
-constexpr int kFirstOwn = 10;  // our descriptors are moved to here and above
+constexpr int kFirstOwn = 10;  // above the numbers that close_all_others() assigns
 constexpr int kExecFailed = 127;
 constexpr mode_t kUmask = 022;
 
@@ -33,23 +31,11 @@ void tell(int line, Report::What what, int value) noexcept {
   static_cast<void>(send(line, &report, sizeof report, MSG_NOSIGNAL));
 }
 
-void close_between(unsigned first, unsigned last) noexcept {
-  if (first > last || close_range(first, last, 0) == 0) return;
-  rlimit limit{};
-  const bool known = getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
-  const auto end = std::min<rlim_t>(last, known ? limit.rlim_cur : 65536);
-  for (rlim_t fd = first; fd <= end; ++fd) close(static_cast<int>(fd));
-}
-
-/// Keeps these and the standard three of everything that is open.
-void close_all_but(std::array<int, 3> kept) noexcept {
-  std::ranges::sort(kept);
-  unsigned first = STDERR_FILENO + 1;
-  for (const int one : kept) {
-    close_between(first, static_cast<unsigned>(one) - 1);
-    first = static_cast<unsigned>(one) + 1;
-  }
-  close_between(first, ~0U);
+/// Moves the plan's descriptors next to the standard three, and closes all others.
+void close_all_others(Plan& plan) noexcept {
+  int next = STDERR_FILENO + 1;
+  for (int* kept : {&plan.line, &plan.output, &plan.errors}) *kept = dup3(*kept, next++, O_CLOEXEC);
+  closefrom(next);
 }
 
 /// Handlers of the member must not run here, and what it ignores its programs must not ignore.
@@ -166,7 +152,7 @@ void keep(const Plan& given) noexcept {
     _exit(1);
   }
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) dup2(nothing, standard);
-  close_all_but({plan.line, plan.output, plan.errors});
+  close_all_others(plan);
   if (!await_go(plan.line)) _exit(0);
   sigset_t child;
   sigemptyset(&child);
