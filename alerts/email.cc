@@ -1,8 +1,8 @@
 // A mail by SMTP. Its headers are ours alone: outside words come into them only coded. All mails of
 // one cause refer to the same root, so that they stand together in the reader's list.
 #include <algorithm>
-#include <array>
 #include <chrono>
+#include <format>
 
 #include "alerts/message.h"
 #include "base/text.h"
@@ -55,16 +55,8 @@ std::string message_id(std::string key, const std::string& from) {
 
 /// `Thu, 01 Jan 2026 00:00:00 +0000`
 std::string date_of(core::WallTime time) {
-  constexpr std::array<const char*, 7> kDays{"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array<const char*, 12> kMonths{"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                                "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  const std::chrono::sys_time<std::chrono::milliseconds> at{std::chrono::milliseconds(time.ms)};
-  const auto day = std::chrono::floor<std::chrono::days>(at);
-  const std::chrono::year_month_day date(day);
-  const std::string text = to_string(time);  // `2026-01-01T00:00:00.000Z`
-  return std::string(kDays[std::chrono::weekday(day).c_encoding()]) + ", " + text.substr(8, 2) +
-         " " + kMonths[static_cast<unsigned>(date.month()) - 1] + " " + text.substr(0, 4) + " " +
-         text.substr(11, 8) + " +0000";
+  const std::chrono::sys_seconds at{std::chrono::seconds(time.ms / 1000)};
+  return std::format("{:%a, %d %b %Y %T} +0000", at);
 }
 
 std::string subject_of(const Delivery& delivery) {

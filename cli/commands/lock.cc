@@ -22,6 +22,7 @@
 #include <thread>
 
 #include "cli/commands/commands.h"
+#include "io/loop/service.h"
 
 namespace fettle::cli {
 namespace {
@@ -37,11 +38,8 @@ constexpr int kExitSignalled = 128;
 constexpr int kExitNotStarted = 127;
 
 std::string new_holder() {
-  constexpr std::size_t kHostBytes = 128;
   std::random_device source;
-  std::array<char, kHostBytes> host{};
-  gethostname(host.data(), host.size() - 1);
-  return std::string(host.data()) + "/" + std::to_string(getpid()) + "/" + std::to_string(source());
+  return io::host_name() + "/" + std::to_string(getpid()) + "/" + std::to_string(source());
 }
 
 /// One lease, as its holder sees it: it counts from before it asked.

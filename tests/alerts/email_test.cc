@@ -1,5 +1,6 @@
 // A mail against a server that follows a script: what it gets, and what its answers mean. The e2e
 // test `receivers` sends to a real one, also with TLS and a login.
+#include <ctime>
 #include <map>
 
 #include "base/text.h"
@@ -97,6 +98,15 @@ TEST_F(Email, MailsOfOneCauseStandTogether) {
   EXPECT_EQ(header(other.mail(), "Message-ID"), "<llm-prod/17/resolved/1@example.com>");
   EXPECT_EQ(header(first, "References"), "<llm-prod/17@example.com>");
   EXPECT_EQ(header(other.mail(), "References"), header(first, "References"));
+}
+
+TEST_F(Email, IsDatedNowInUtc) {
+  const MailServer server({});
+  ASSERT_EQ(send(server, down_).result, DeliveryResult::Delivered);
+  const std::string date = header(server.mail(), "Date");
+  std::tm sent{};
+  EXPECT_STREQ(strptime(date.c_str(), "%a, %d %b %Y %H:%M:%S", &sent), " +0000") << date;
+  EXPECT_LT(std::abs(timegm(&sent) - std::time(nullptr)), 600) << date;
 }
 
 TEST_F(Email, ATextCannotAddAHeader) {
