@@ -7,7 +7,7 @@ fettle_library(proposal
     override/override_plan.cc override/relocate.cc
     adopt/adopted_files.cc adopt/adoption.cc adopt/description.cc adopt/engine_unit.cc adopt/file_rights.cc adopt/own_file.cc
     membership/config_edits.cc membership/model_match.cc parts/host_parts.cc
-    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/start_watch.cc unit/unit_plan.cc unit/unit_text.cc
+    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/start_watch.cc unit/unit_plan.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc

@@ -1,7 +1,7 @@
 #include "cli/setup/restart_advice.h"
 
 #include "base/text.h"
-#include "cli/setup/unit/unit_text.h"
+#include "cli/setup/words.h"
 #include "core/model/unit_name.h"
 
 namespace fettle::cli::setup {

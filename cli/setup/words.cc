@@ -50,4 +50,14 @@ std::string shell_word(const std::string& text) {
   return quoted + "'";
 }
 
+std::string quoted_unit_word(const std::string& text) {
+  if (shell_word(text) == text) return text;
+  std::string quoted = "\"";
+  for (const char c : printable(text)) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted.append(c == '$' || c == '%' ? 2 : 1, c);
+  }
+  return quoted + '"';
+}
+
 }  // namespace fettle::cli::setup

@@ -33,4 +33,7 @@ std::string wrapped(const std::string& prefix, const std::string& text);
 /// Quoted for a shell, where that is needed.
 std::string shell_word(const std::string& text);
 
+/// Quoted for a command in a systemd unit, where that is needed, with `%` and `$` protected.
+std::string quoted_unit_word(const std::string& text);
+
 }  // namespace fettle::cli::setup

@@ -20,7 +20,7 @@ if(FETTLE_SANITIZE STREQUAL "fuzzer")
     actions/evidence_text.cc probes/host/kernel_record.cc probes/slots/parse_slots.cc
     directors/files/roster_containers.cc lib/spec/edit/yaml_edit.cc lib/io/host/drm_usage.cc
     cli/setup/signs.cc lib/io/host/log_lines.cc probes/canary/own_request.cc actions/container_log.cc
-    cli/setup/in_place.cc cli/setup/unit/unit_text.cc cli/setup/unit/drop_in.cc
+    cli/setup/in_place.cc cli/setup/unit/drop_in.cc
     cli/setup/override/compose_model.cc cli/setup/override/container_command.cc
     cli/setup/override/container_settings.cc cli/setup/override/relocate.cc
     lib/io/host/process_stat.cc lib/io/host/start_record.cc

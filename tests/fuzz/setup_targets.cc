@@ -8,8 +8,8 @@
 #include "cli/setup/override/container_settings.h"
 #include "cli/setup/override/relocate.h"
 #include "cli/setup/unit/drop_in.h"
-#include "cli/setup/unit/unit_text.h"
 #include "core/model/diagnosis.h"
+#include "core/model/unit_text.h"
 #include "io/host/process_stat.h"
 #include "io/host/start_record.h"
 #include "tests/fuzz/targets.h"
@@ -54,11 +54,11 @@ bool run_unit_files(std::string_view input) {
   using namespace setup_targets;
   const auto [text, other_file] = halves_of(input);
   setup::UnitFiles unit{.name = "engine@chat.service", .files = {{.path = "/unit", .text = text}}};
-  const auto line = setup::start_line_of(unit);
+  const auto line = core::start_line_of(unit);
   if (!line) return false;
   setup::InPlaceHost host = host_with({}, other_file);
-  host.environment = setup::variables_of(unit, host.read_file);
-  const auto command = setup::expand_command(*line, unit.name, host.environment);
+  host.environment = core::variables_of(unit, host.read_file);
+  const auto command = core::expand_command(*line, unit.name, host.environment);
   if (!command || command->empty()) return false;
   const auto plan = setup::plan_unit_command(wish_for(*command), host);
   check_move(plan);

@@ -49,7 +49,7 @@ std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& 
       "ExecStart=" + line.prefixes + "/bin/sh -c " + std::string(kStartScript) + " \\",
       "  " + quoted_unit_word(program) + " %n " + to_string(move.engine) + " \"" + listen + "\" \\",
       "  " + line.command};
-  const Words command = unit_words(line.command);
+  const Words command = core::unit_words(line.command);
   if (setting_of(unit, "SyslogIdentifier").empty() && !command.empty()) {  // it would be `sh`
     lines.push_back("SyslogIdentifier=" +
                     printable(command.front().substr(command.front().rfind('/') + 1)));
@@ -84,7 +84,7 @@ std::optional<Move> read_move(const std::string& engine, const std::string& list
 }
 
 std::optional<Move> move_of(const UnitFiles& unit) {
-  const Words words = unit_words(own_start_line(unit).value_or(StartLine{}).command);
+  const Words words = core::unit_words(own_start_line(unit).value_or(StartLine{}).command);
   const auto name = std::ranges::find(words, "%n");
   return words.end() - name < 3 ? std::nullopt : read_move(name[1], name[2]);
 }

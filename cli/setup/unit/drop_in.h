@@ -7,9 +7,14 @@
 #pragma once
 
 #include "cli/setup/in_place.h"
-#include "cli/setup/unit/unit_text.h"
+#include "core/model/unit_text.h"
 
 namespace fettle::cli::setup {
+
+using core::StartLine;
+using core::UnitFile;
+using core::UnitFiles;
+using core::Variables;
 
 inline constexpr std::string_view kUnitFolder = "/etc/systemd/system/";
 /// It sorts after `override.conf`, which may reset `ExecStart=`.

@@ -63,7 +63,7 @@ Result<OwnersCommand> owners_command(const UnitFiles& unit, const InPlaceHost& h
   command.host.environment = variables_of(unit, host.read_file);
   FETTLE_TRY(command.words, expand_command(command.line, unit.name, command.host.environment));
   std::string folder =
-      with_specifiers(setting_of(unit, "WorkingDirectory"), unit.name).value_or("");
+      core::with_specifiers(setting_of(unit, "WorkingDirectory"), unit.name).value_or("");
   if (folder.starts_with('-')) folder.erase(0, 1);
   command.host.read_file = [folder, read = host.read_file](const std::string& path) {
     return read(path.starts_with('/') ? path : folder + "/" + path);

@@ -51,6 +51,22 @@ Result<UnitFile> read_unit_file(const std::string& unit, const std::string& path
   return UnitFile{path, std::move(*text), !is_readable_by_all(path)};
 }
 
+/// `vllm@.service` for an instance of it, and otherwise the name itself.
+std::string template_of(const std::string& unit) {
+  return unit.contains('@') ? unit.substr(0, unit.find('@')) + "@.service" : unit;
+}
+
+/// The names of the folders that may hold the unit's drop-ins, the most specific first.
+Words drop_in_folders_of(const std::string& unit) {
+  Words folders{unit + ".d"};
+  if (unit.contains('@')) folders.push_back(template_of(unit) + ".d");
+  const std::string prefix = unit.substr(0, unit.find('@'));
+  for (std::size_t size = prefix.size(); size > 1; --size) {
+    if (prefix[size - 1] == '-') folders.push_back(prefix.substr(0, size) + ".service.d");
+  }
+  return folders;
+}
+
 std::string find_unit_file(const std::string& unit) {
   for (const std::string& name : {unit, template_of(unit)}) {
     for (const char* folder : kUnitSearchPath) {

@@ -1,7 +1,7 @@
 // Decides how long setup waits for a unit that it has restarted. Pure.
 #pragma once
 
-#include "cli/setup/unit/unit_text.h"
+#include "cli/setup/unit/drop_in.h"
 #include "core/model/model.h"
 
 namespace fettle::cli::setup {

@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "core/model/unit_text.h"
 #include "io/host/proc_files.h"
 #include "io/host/process_stat.h"
 #include "io/host/start_files.h"
@@ -140,31 +141,16 @@ Words words_of_line(std::string_view line) {
   return words;
 }
 
-/// The last `ExecStart=` of the owner's files. Empty: not known.
+/// The command that the drop-in of `setup --in-place` hides from systemd. Empty: not known.
 Words owners_command(const Words& unit_files) {
-  constexpr std::string_view kKey = "ExecStart=";
-  Words command;
+  core::UnitFiles unit;
   for (const std::string& path : unit_files) {
     const auto text = read_file(path, kReadBytesMax);
     if (!text) return {};
-    if (text->contains(kMovedUnitVerb)) continue;
-    std::string line;
-    for (const std::string_view part : split_at(*text, '\n')) {
-      const std::string_view rest =
-          part.substr(std::min(part.find_first_not_of(" \t"), part.size()));
-      if (rest.starts_with('#') || rest.starts_with(';')) continue;
-      line += rest;
-      if (line.ends_with('\\')) {
-        line.back() = ' ';
-        continue;
-      }
-      const std::size_t program = line.find_first_not_of("-+!: ", kKey.size());
-      if (line.starts_with(kKey))
-        command = words_of_line(line.substr(std::min(program, line.size())));
-      line.clear();
-    }
+    if (!text->contains(kMovedUnitVerb)) unit.files.push_back({.path = path, .text = *text});
   }
-  return command;
+  const auto line = core::start_line_of(unit);
+  return line ? core::unit_words(line->command) : Words{};
 }
 
 /// With the words of a shell's `-c` in its place.

@@ -1,15 +1,26 @@
 // Reads the files of a system unit as systemd does: settings, quotes, specifiers and variables.
 // Pure.
+//
+// Use it only where systemd cannot answer; io/host/unit.h asks for a unit's command in force.
+// - The drop-in of `setup --in-place` resets `ExecStart=`, and systemd keeps only the drop-in's
+//   command. The owner's is left only in the files.
+// - `fettle exec-unit` runs in the unit's sandbox, which may have no way to systemd's bus.
+// - systemd reports the settings of its last `daemon-reload`. Setup reloads only after it has
+//   planned, so the plan needs the settings that this reload will put in force.
+// - systemd reports a command with its variables unexpanded, and only the path of an
+//   `EnvironmentFile=`.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/result.h"
-#include "cli/setup/words.h"
 
-namespace fettle::cli::setup {
+namespace fettle::core {
 
 using Variables = std::map<std::string, std::string>;
 
@@ -37,17 +48,8 @@ std::vector<UnitSetting> settings_of(const UnitFiles& unit, std::string_view key
 /// The last value. Empty: it is not set.
 std::string setting_of(const UnitFiles& unit, std::string_view key);
 
-/// The names of the folders that may hold the unit's drop-ins, the most specific first.
-Words drop_in_folders_of(const std::string& unit);
-
-/// `vllm@.service` for an instance of it, and otherwise the name itself.
-std::string template_of(const std::string& unit);
-
 /// Splits at white space, and removes quotes and C escapes.
-Words unit_words(std::string_view text);
-
-/// The inverse of unit_words() for one word, with `%` and `$` protected.
-std::string quoted_unit_word(const std::string& text);
+std::vector<std::string> unit_words(std::string_view text);
 
 /// Invalid: a specifier is not known here.
 Result<std::string> with_specifiers(std::string_view text, const std::string& unit);
@@ -62,11 +64,11 @@ struct StartLine {
 Result<StartLine> start_line_of(const UnitFiles& unit);
 
 /// The arguments that systemd would pass.
-Result<Words> expand_command(const StartLine& line, const std::string& unit,
-                             const Variables& variables);
+Result<std::vector<std::string>> expand_command(const StartLine& line, const std::string& unit,
+                                                const Variables& variables);
 
 /// What `Environment=` and `EnvironmentFile=` set. `read_file` returns nothing if it fails.
 Variables variables_of(const UnitFiles& unit,
                        const std::function<std::string(const std::string&)>& read_file);
 
-}  // namespace fettle::cli::setup
+}  // namespace fettle::core

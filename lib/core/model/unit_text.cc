@@ -1,10 +1,12 @@
-#include "cli/setup/unit/unit_text.h"
+#include "core/model/unit_text.h"
 
+#include <algorithm>
+#include <cctype>
 #include <charconv>
 
 #include "base/text.h"
 
-namespace fettle::cli::setup {
+namespace fettle::core {
 namespace {
 
 constexpr std::string_view kUnitBlanks = " \t\r\n";
@@ -16,8 +18,8 @@ std::string without_blanks(std::string_view text) {
 }
 
 /// Without comments. A line that ends in a backslash is joined with the next by `joint`.
-Words logical_lines(std::string_view text, std::string_view joint) {
-  Words lines(1);
+std::vector<std::string> logical_lines(std::string_view text, std::string_view joint) {
+  std::vector<std::string> lines(1);
   while (!text.empty()) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
@@ -62,8 +64,8 @@ std::string take_c_escape(std::string_view& rest) {
 }
 
 /// Without `c_escapes`, a backslash only protects the next character.
-Words split_unquoted(std::string_view rest, bool c_escapes) {
-  Words words;
+std::vector<std::string> split_unquoted(std::string_view rest, bool c_escapes) {
+  std::vector<std::string> words;
   bool in_word = false;
   char quote = 0;
   while (!rest.empty()) {
@@ -168,31 +170,7 @@ std::string setting_of(const UnitFiles& unit, std::string_view key) {
   return settings.empty() ? "" : settings.back().value;
 }
 
-std::string template_of(const std::string& unit) {
-  return unit.contains('@') ? unit.substr(0, unit.find('@')) + "@.service" : unit;
-}
-
-Words drop_in_folders_of(const std::string& unit) {
-  Words folders{unit + ".d"};
-  if (unit.contains('@')) folders.push_back(template_of(unit) + ".d");
-  const std::string prefix = unit.substr(0, unit.find('@'));
-  for (std::size_t size = prefix.size(); size > 1; --size) {
-    if (prefix[size - 1] == '-') folders.push_back(prefix.substr(0, size) + ".service.d");
-  }
-  return folders;
-}
-
-Words unit_words(std::string_view text) { return split_unquoted(text, true); }
-
-std::string quoted_unit_word(const std::string& text) {
-  if (shell_word(text) == text) return text;
-  std::string quoted = "\"";
-  for (const char c : printable(text)) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted.append(c == '$' || c == '%' ? 2 : 1, c);
-  }
-  return quoted + '"';
-}
+std::vector<std::string> unit_words(std::string_view text) { return split_unquoted(text, true); }
 
 Result<std::string> with_specifiers(std::string_view text, const std::string& unit) {
   const std::map<char, std::string> known = specifiers_of(unit);
@@ -223,15 +201,16 @@ Result<StartLine> start_line_of(const UnitFiles& unit) {
   return StartLine{prefixes, command.erase(first, prefixes.size()), lines.front().file};
 }
 
-Result<Words> expand_command(const StartLine& line, const std::string& unit,
-                             const Variables& variables) {
-  Words command;
+Result<std::vector<std::string>> expand_command(const StartLine& line, const std::string& unit,
+                                                const Variables& variables) {
+  std::vector<std::string> command;
   for (const std::string& written : unit_words(line.command)) {
     FETTLE_TRY(const std::string word, with_specifiers(written == "\\;" ? ";" : written, unit));
     if (command.empty() || line.prefixes.contains(':')) {
       command.push_back(word);
     } else if (word.starts_with('$') && word.find_first_of("{$", 1) != 1) {
-      const Words words = split_unquoted(variable_in(variables, word.substr(1)), false);
+      const std::vector<std::string> words =
+          split_unquoted(variable_in(variables, word.substr(1)), false);
       command.insert(command.end(), words.begin(), words.end());
     } else {
       command.push_back(with_variables(word, variables));
@@ -263,4 +242,4 @@ Variables variables_of(const UnitFiles& unit,
   return variables;
 }
 
-}  // namespace fettle::cli::setup
+}  // namespace fettle::core
