@@ -97,10 +97,9 @@ FETTLE_KIND(gateway, .name = "gateway", .doc = "Fettle's own gateway, `fettle-ga
                                 "and comments; default: false", .gate = core::kGateLongStarts},
                         {.name = "transparent", .type = OptionType::Boolean,
                          .doc = "the gateway takes the engine's place: all paths pass, with the "
-                                "client's `Host`; default: false", .gate = core::kGateTransparent},
+                                "client's `Host`; default: false"},
                         {.name = "also_listen", .type = OptionType::Listen, .list = true,
-                         .doc = "with `transparent`, more addresses where clients connect",
-                         .gate = core::kGateTransparent},
+                         .doc = "with `transparent`, more addresses where clients connect"},
                         {.name = "service_name", .type = OptionType::ServerName,
                          .doc = "the service's name at the gateway; default: its own"}},
             .allow = "gateway", .title = "Fettle's gateway",

@@ -45,6 +45,13 @@ class HostJoin {
   /// The first request to the voter. It changes nothing.
   Status meet_voter() {
     FETTLE_TRY(reply_, ask_voter(true));
+    if (!reply_.contains("parts")) {
+      return fail(Code::Refused,
+                  "The release on " + voter() +
+                      " is older than 0.7.0, and cannot share a cluster with this host's. Stop "
+                      "fettled on all members, upgrade them all, and start them again. Then run "
+                      "this command again.");
+    }
     const std::string invited = cell(reply_.at("member"));
     if (!member_ || member_->name == invited) return {};
     return fail(Code::Conflict,
@@ -171,7 +178,7 @@ class HostJoin {
  private:
   std::string voter() const { return cell(reply_.at("voter")); }
 
-  ordered_json parts() const { return reply_.value("parts", ordered_json::array()); }
+  const ordered_json& parts() const { return reply_.at("parts"); }
 
   bool changes_role() const {
     return member_ && reply_.contains("role") &&
@@ -243,10 +250,10 @@ class HostJoin {
     notes_ = found.notes;
     offer_ = {{"servers", ordered_json::array()},
               {"service", options_.service},
+              {"new_service", options_.new_service},
+              {"part_of", options_.part_of},
               {"gateway", !options_.no_gateway},
               {"ports_in_use", found.ports}};
-    // A voter of release 0.6.0 or older refuses this key.
-    if (!options_.new_service.empty()) offer_["new_service"] = options_.new_service;
     FETTLE_CHECK(offer_workers(found.workers));
     std::set<std::uint16_t> ports;
     Words silent;
@@ -277,14 +284,6 @@ class HostJoin {
     }
     for (const auto& [role, pid, unit, no_restart] : workers) {
       offered_parts_.insert(unit);
-      // A voter of release 0.6.0 or older refuses these keys.
-      if (!reply_.contains("parts")) {
-        notes_.push_back(core::unit_in_words(unit) + " is left out: " + voter() +
-                         " has an older release, which cannot add it to a node's `parts`. Upgrade "
-                         "that host, and run this command again.");
-        continue;
-      }
-      offer_["part_of"] = options_.part_of;
       offer_["workers"].push_back({{"engine", role.engine},
                                    {"unit", unit},
                                    {"heads", role.other_hosts},
@@ -510,7 +509,7 @@ class HostJoin {
   ordered_json offer_ = ordered_json::object();
   ordered_json reply_;  // the voter's newest
   std::map<core::Address, std::string> accepted_secrets_;
-  std::set<std::string> offered_parts_;  // also those that an older voter cannot take
+  std::set<std::string> offered_parts_;
   Words notes_;
   Words hidden_;  // for each server that other hosts cannot reach: what to do
 };
@@ -559,9 +558,8 @@ int join_host(const Common& common, const JoinOptions& join, const HostOptions& 
   HostJoin host(common, join, meant);
   if (const Status good = host.check_host(); !good) return say(good.error());
   Status done = host.meet_voter();
-  // The voter's files are not the spec, or it is of a release without this route.
-  const bool cannot_add = !done && (done.error().code == Code::Conflict ||
-                                    done.error().what.contains("needs the role admin"));
+  // A Conflict means that the voter's files are not the spec.
+  const bool cannot_add = !done && done.error().code == Code::Conflict;
   if (cannot_add && plain && !host.has_joined()) {
     std::fprintf(stderr, "This host's servers are not added: %s\n", done.error().what.c_str());
     return join_group(common, join);

@@ -13,8 +13,6 @@
 namespace fettle::daemon {
 namespace {
 
-std::unexpected<Error> no_voter() { return fail(Code::NotLeader, "no voter is reachable"); }
-
 constexpr core::Duration kSweepEvery = std::chrono::seconds(1);
 
 }  // namespace
@@ -28,7 +26,7 @@ Agent::Agent(io::Loop& loop, io::Loop& work, AgentConfig config,
       uplinks_(
           loop, std::move(tls), config_.facts.name, config_.seed,
           {.hello = [this] { return agent_.own_hello(); },
-           .on_hello = [this](const wire::Hello& h) { return agent_.on_hello(h); },
+           .on_hello = [this](const wire::Hello& h) { return on_hello(h); },
            .on_up =
                [this](const std::string& v) { agent_.on_up(v, uplinks_.voters_up().size() == 1); },
            .on_down = [this](const std::string& v) { on_down(v); },
@@ -98,6 +96,16 @@ void Agent::take_voters(std::vector<wire::Voter> all) {
     to_work([this, all] { config_.keep_voters(all); });
   }
   uplinks_.set_voters(std::move(all));
+}
+
+Status Agent::on_hello(const wire::Hello& hello) {
+  FETTLE_CHECK(agent_.on_hello(hello));
+  return outdated_.check(io::Loop::now(), hello.facts);
+}
+
+std::unexpected<Error> Agent::no_voter() const {
+  const std::string note = outdated_.note(io::Loop::now());
+  return fail(Code::NotLeader, "no voter is reachable" + (note.empty() ? "" : " (" + note + ")"));
 }
 
 void Agent::on_down(const std::string& voter) {
@@ -183,7 +191,7 @@ void Agent::ask_write(const std::function<wire::Frame(std::uint64_t id)>& make, 
     });
   }
   if (agent_.voter().empty() || !uplinks_.send(agent_.voter(), frame)) {
-    return to_work([done] { done(no_voter()); });
+    return to_work([done, error = no_voter()] { done(error); });
   }
   add_pending(id, {.key = std::move(key), .write = std::move(done)});
 }
@@ -232,8 +240,7 @@ void Agent::sweep() {
   const core::Time now = io::Loop::now();
   agent_.tick(now);
   saved_.flush();
-  if (uplinks_.level(agent_.voter()) >= core::kGateRoleChanges)
-    copy_.tick(uplinks_.voters().size());
+  if (uplinks_.up(agent_.voter())) copy_.tick(uplinks_.voters().size());
   std::vector<Pending> overdue;
   for (auto at = pending_.begin(); at != pending_.end();) {
     if (at->second.deadline > now) {

@@ -17,6 +17,7 @@
 #include "daemon/agent/saved_watches.h"
 #include "daemon/agent/uplinks.h"
 #include "daemon/common/group_side.h"
+#include "daemon/common/outdated_members.h"
 #include "group/agent.h"
 
 namespace fettle::daemon {
@@ -97,6 +98,8 @@ class Agent final : public GroupSide {
   void on_down(const std::string& voter);
   void tell_facts();
   void on_frame(const std::string& voter, wire::Frame frame);
+  Status on_hello(const wire::Hello& hello);
+  std::unexpected<Error> no_voter() const;
   void take_forwarded(const wire::Forwarded& frame);
   void take_state(wire::StateRead read);
   void tell_leader();
@@ -116,6 +119,7 @@ class Agent final : public GroupSide {
   io::Loop& work_;
   AgentConfig config_;
   GroupEvents events_;
+  OutdatedMembers outdated_;
   Uplinks uplinks_;
   group::Agent agent_;
   io::Timer sweeper_;

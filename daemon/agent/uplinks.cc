@@ -79,11 +79,6 @@ const Uplinks::Link* Uplinks::find(const std::string& voter) const {
 
 bool Uplinks::up(const std::string& voter) const { return find(voter) != nullptr; }
 
-std::uint32_t Uplinks::level(const std::string& voter) const {
-  const Link* link = find(voter);
-  return link == nullptr ? 0 : link->level;
-}
-
 void Uplinks::ask_time() {
   for (auto& link : links_) {
     if (link->up && link->pings.ask()) link->stream->write(pack(link->pings.next(io::Loop::now())));

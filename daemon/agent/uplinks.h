@@ -78,8 +78,6 @@ class Uplinks {
   /// Queues a frame; false if the link is not up (nothing is kept).
   bool send(const std::string& voter, const wire::Frame& frame);
   bool up(const std::string& voter) const;
-  /// The level that the voter supports; 0 without a link.
-  std::uint32_t level(const std::string& voter) const;
   /// UplinkEvents::on_time follows from each voter with a link that is up.
   void ask_time();
   std::vector<std::string> voters() const;

@@ -27,7 +27,20 @@ Group::Group(io::Loop& loop, io::Loop& work, io::Worker& disk, store::GroupStore
       watches_pause_(loop) {
   loop.measure_lag();
   if (voter_.config().alone) return;
-  links_ = std::make_unique<Links>(loop, std::move(tls), voter_.link_events());
+  links_ = std::make_unique<Links>(loop, std::move(tls), link_events());
+}
+
+/// The voter sees each hello first. An outdated member may still show that a cluster exists, so
+/// that no second one is founded, and the announcement of a takeover names no level.
+LinkEvents Group::link_events() {
+  LinkEvents events = voter_.link_events();
+  for (auto* on_hello : {&events.on_hello, &events.on_agent_hello}) {
+    *on_hello = [this, meet = std::move(*on_hello)](const wire::Hello& hello) -> Status {
+      FETTLE_CHECK(meet(hello));
+      return outdated_.check(io::Loop::now(), hello.facts);
+    };
+  }
+  return events;
 }
 
 Group::~Group() = default;

@@ -10,6 +10,7 @@
 
 #include "daemon/common/group_side.h"
 #include "daemon/common/log_writer.h"
+#include "daemon/common/outdated_members.h"
 #include "daemon/voter/links.h"
 #include "daemon/voter/readers.h"
 #include "daemon/voter/windows.h"
@@ -99,6 +100,7 @@ class Group final : public GroupSide, private group::Host {
   std::optional<double> rtt_ms(const std::string& peer) const;
   void count(const core::LogEntry& entry, const core::Applied& applied);
   api::GroupMetrics gather() const;
+  LinkEvents link_events();
   const std::string& self() const { return voter_.self(); }
 
   io::Loop& loop_;
@@ -107,6 +109,7 @@ class Group final : public GroupSide, private group::Host {
   core::Engine engine_;
   group::Voter voter_;
   group::Network nobody_;
+  OutdatedMembers outdated_;
   std::unique_ptr<Links> links_;  // null: this member is alone
   LogWriter writer_;
   Readers readers_;

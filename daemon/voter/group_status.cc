@@ -77,6 +77,8 @@ api::GroupStatus Group::status() const {
                               .state = state.lost.contains(name) ? "lost" : "live",
                               .version = facts.version});
   }
+  if (std::string note = outdated_.note(io::Loop::now()); !note.empty())
+    status.notes.push_back(std::move(note));
   if (raft.leader().empty())
     status.notes.emplace_back("no leader is known: this member isolates and restores no node");
   if (!voter_.acquaintance().in_group()) {

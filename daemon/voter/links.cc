@@ -387,10 +387,11 @@ Status Links::take_hello(std::uint64_t id, const wire::Frame& frame) {
   return {};
 }
 
-/// Says why, and closes once that has left.
+/// Says why, and closes once that has left. A Conflict is logged by OutdatedMembers, only once.
 void Links::refuse(std::uint64_t id, const Error& why) {
   Incoming& in = *in_.at(id);
-  log::of_stranger("link.refused peer=" + in.stream->peer_name() + ": " + why.what);
+  if (why.code != Code::Conflict)
+    log::of_stranger("link.refused peer=" + in.stream->peer_name() + ": " + why.what);
   in.refused = true;
   in.stream->write(
       pack(wire::Refused{why.what, events_.hello().in_group, why.code == Code::NotFound}));

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "core/driver/host_extract.h"
-
 namespace fettle::group {
 
 wire::Hello Agent::own_hello() const {
@@ -77,13 +75,6 @@ void Agent::recall(wire::Watches watches) {
 }
 
 void Agent::use_watches(wire::Watches watches) {
-  if (watches.extract.empty()) {
-    core::State extract = core::extract_from_watches(facts_.name, watches.nodes, watches.directors);
-    extract.cluster = cluster_;
-    extract.generation = generation_;
-    extract.applied = watches.index;
-    watches.extract = encode(extract);
-  }
   edges_.told(watches);
   directors_ = std::move(watches.directors);
   edges_.watch(std::move(watches.nodes));

@@ -23,6 +23,7 @@ namespace fettle::wire {
 
 /// The version of the framing and of the hello, which every release keeps. The version of all other
 /// frames is a level (core/model/gates.h): the highest that both ends have named in their hellos.
+/// A Refused is always of level 1, so that a member below core::kOldestMemberLevel can read why.
 inline constexpr std::uint8_t kVersion = 7;
 /// Bounds one frame; a spec of many files fits.
 inline constexpr std::size_t kFrameBytesMax = 32U * 1024 * 1024;
@@ -168,7 +169,7 @@ struct Relay {
   std::string frame;
 };
 /// An agent asks a question about the group's state. Nothing: whether the state could be read.
-/// TakeoverCopy (from level 5): `question` is the version of the copy that the agent has. The
+/// TakeoverCopy: `question` is the version of the copy that the agent has. The
 /// response is empty if that is current, and else the new version, a newline and the copy.
 struct ReadState {
   enum class Part : std::uint8_t { View, Kv, File, Nothing, TakeoverCopy };
@@ -280,10 +281,10 @@ void fields(Archive& ar, Fallback& v) {
   ar(v.receivers, v.spare);
   since(ar, core::kGateHostMaintenance, v.leaderless_until);
 }
+/// An agent stores this frame (daemon/agent/saved_watches.h), so those from level 4 on must decode.
 template <typename Archive>
 void fields(Archive& ar, Watches& v) {
-  ar(v.index, v.nodes, v.directors);
-  since(ar, core::kGateLeaderless, v.fallback);
+  ar(v.index, v.nodes, v.directors, v.fallback);
   since(ar, core::kGateOwnRepair, v.extract);
 }
 template <typename Archive>

@@ -54,8 +54,6 @@ TEST_F(Doctor, WarnsOfTwoVotersAndOfACaKeyThatExistsOnce) {
   EXPECT_EQ(finds("no voter has the CA's key")["warning"], true);
   state.members["gpu1"].lacks[kCaKeyFact] = kCaKeyPresent;
   EXPECT_EQ(finds("the CA's key is only on gpu1")["warning"], true);
-  state.members["gpu2"].level = core::kGateRoleChanges - 1;
-  EXPECT_TRUE(cluster_findings(state).empty()) << "gpu2 may have it";
   state.members["gpu2"] = state.members["gpu1"];
   EXPECT_TRUE(cluster_findings(state).empty());
   state.members["gpu3"].role = core::MemberRole::Agent;

@@ -1,7 +1,6 @@
 // An agent with a gateway and no leader: its own view of the nodes, and its alerts.
 #include <gtest/gtest.h>
 
-#include "core/driver/host_extract.h"
 #include "core/engine/engine.h"
 #include "core/state/codec.h"
 #include "daemon/work/leaderless/own_alerts.h"
@@ -30,16 +29,35 @@ class WithoutALeader : public testing::Test {
          .classes = {
              {.question = {core::FaultClass::Service}, .grade = grade, .outcome = outcome}}});
   }
-  /// By the substitute extract, as beside a voter of an earlier release.
-  [[nodiscard]] OwnView view() const {
-    std::vector<core::Watch> watches;
-    core::DirectorView polled{.process = "7"};
+  /// The extract of gpu2, which probes the nodes that it has an opinion on, and runs none of them.
+  [[nodiscard]] core::State extract() const {
+    core::State state{.now = core::Time{1},
+                      .level = core::kEngineLevel,
+                      .on_its_own = core::OnItsOwn{.host = "gpu2"}};
+    state.members["gpu2"] = {.name = "gpu2"};
+    for (const core::Does does : {core::Does::TakeOut, core::Does::PutBack})
+      state.spec.own[does].declared.means.does = does;
+    core::ServiceSpec& chat = state.spec.services.emplace_back();
+    chat.name = "chat";
+    chat.probes = {{.name = "health"}};
+    chat.traffic = {.kind = core::kGatewayKind, .hosts = {"gpu2"}};
+    chat.builtin = core::BuiltIn::Isolate;
     for (const core::Opinion& one : opinions) {
-      watches.push_back({.service = "chat", .node = one.node, .probes = {{.name = "health"}}});
-      polled.servers[one.node].pending = pending;
+      core::NodeState& node = state.nodes[one.node];
+      node.service = "chat";
+      node.place = static_cast<std::uint32_t>(chat.nodes.size());
+      node.observers = {"gpu2"};
+      node.proven = node.canary_passed = true;
+      if (watch.gateway.nodes.at(one.node).out) node.admin = core::Admin::Isolated;
+      chat.nodes.push_back({.name = one.node});
     }
+    return state;
+  }
+  [[nodiscard]] OwnView view() const {
+    core::DirectorView polled{.process = "7"};
+    for (const core::Opinion& one : opinions) polled.servers[one.node].pending = pending;
     core::Engine engine;
-    EXPECT_TRUE(engine.load(encode(core::extract_from_watches("gpu2", watches, {watch}))));
+    EXPECT_TRUE(engine.load(encode(extract())));
     core::command::Heard heard(core::command::ReportOpinions{"gpu2", "", opinions});
     for (core::Opinion& one : heard.opinions[0].opinions) one.sequence = 1;
     heard.directors = {{"gpu2", {{"chat", polled}}}};

@@ -127,16 +127,16 @@ TEST(RestartedAgent, GoesByItsSavedWatchesOnlyUntilAVoterTellsAny) {
   EXPECT_EQ(agent.directors().at(0).service, "new");
 }
 
-TEST(Wire, AFrameHasOnlyTheFieldsThatItsReceiverKnows) {
-  const wire::Watches told{.nodes = {{.node = "a", .hints = {.stopped = true}}}};
-  const auto stopped_at = [&](std::uint32_t level) {
-    const wire::Frame frame = wire::frame_in(wire::to_bytes(told, level)).value();
-    return std::get<wire::Watches>(frame).nodes.at(0).hints.stopped;
+TEST(Wire, AFrameHasOnlyTheFieldsOfItsLevel) {
+  const wire::Watches told{.fallback = {.spare = {"a"}}, .extract = "state"};
+  const auto read_at = [&](std::uint32_t level) {
+    return std::get<wire::Watches>(wire::frame_in(wire::to_bytes(told, level)).value());
   };
-  EXPECT_FALSE(stopped_at(1));
-  EXPECT_TRUE(stopped_at(2));
-  EXPECT_TRUE(stopped_at(core::kEngineLevel + 1)) << "a newer peer gets what this version writes";
-  EXPECT_FALSE(wire::to_bytes(told, 1).starts_with(kLevelTag));
+  EXPECT_EQ(read_at(4).fallback.spare, told.fallback.spare) << "the oldest that an agent stored";
+  EXPECT_EQ(read_at(4).extract, "");
+  EXPECT_EQ(read_at(core::kOldestMemberLevel).extract, "state");
+  EXPECT_EQ(read_at(core::kEngineLevel + 1).extract, "state") << "a newer peer gets this level";
+  EXPECT_FALSE(wire::to_bytes(wire::Refused{}, 1).starts_with(kLevelTag));
   EXPECT_FALSE(wire::to_bytes(wire::Hello{}).starts_with(kLevelTag)) << "every release reads it";
 }
 

@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include "core/driver/level_policy.h"
 #include "spec/parse.h"
 
 namespace fettle::spec {
@@ -50,18 +49,6 @@ TEST(UnitName, AMistakeIsNamed) {
   for (const auto& [keys, words] : mistakes) {
     const std::string message = to_string(node_with(keys).diagnostics.at(0));
     EXPECT_TRUE(message.contains(words)) << message;
-  }
-}
-
-TEST(UnitName, AClusterWithOlderMembersRefusesTheNewKinds) {
-  core::State state;
-  for (const char* keys : {"unit: al/a.service", "restart_user: al, restart_command: [/a]"}) {
-    const core::Spec spec = node_with(std::string("host: m, ") + keys).spec.value();
-    state.level = core::kGateUnitKinds - 1;
-    const Status refused = core::check_level(state, spec);
-    EXPECT_TRUE(!refused && refused.error().what.contains("`restart_command` of a"));
-    state.level = core::kGateUnitKinds;
-    EXPECT_TRUE(core::check_level(state, spec));
   }
 }
 

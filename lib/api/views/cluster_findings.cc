@@ -11,7 +11,6 @@ std::optional<ClusterFinding> ca_key_finding(const core::State& state,
   bool is_configured = false;
   for (const std::string& name : voters) {
     const core::MemberFacts& facts = state.members.at(name);
-    if (facts.level < core::kGateRoleChanges) return std::nullopt;  // it would not report the key
     const auto fact = facts.lacks.find(kCaKeyFact);
     if (fact == facts.lacks.end()) continue;
     is_configured = true;

@@ -1,7 +1,7 @@
 // DoctorResults: the newest probe results of the member that is asked for `fettle doctor`, on their
 // way to the state, which may be on another host. Of a result only the probe's name and a text
-// travel, so the outcome is the first word of the text. An older voter ignores such a text.
-// The cause follows as an entry under a name that no probe can have, which release 0.2.0 ignores.
+// travel, so the outcome is the first word of the text. The cause follows as an entry under a name
+// that no probe can have. Members of release 0.7.0 write and read this form.
 #pragma once
 
 #include <map>

@@ -29,7 +29,7 @@ struct ProbeLooks {
   /// Of the newest too, for a probe on the node's host. They stay on this member.
   Values readings{};
   std::map<std::string, Values> devices{};  // the readings of each GPU or file system
-  /// Of the newest. Absent: it comes from a member of release 0.2.0, which reports none.
+  /// Of the newest. Absent: there is no result yet, or it came from another member without one.
   std::optional<ProbeCause> cause{};
 };
 

@@ -15,7 +15,6 @@ namespace fettle::core {
 namespace host_extract {
 namespace {
 
-constexpr const char* kOldCluster = "the cluster still runs an earlier release";
 /// Marks the revision of a watch that has other probes than the cluster assigned to the host.
 constexpr std::uint64_t kOwnRevision = std::uint64_t{1} << 62U;
 
@@ -28,7 +27,7 @@ std::string why_left_alone(const State& state, const NodeSpec& spec) {
   const NodeState& node = state.nodes.at(spec.name);
   if (needs_more_than_restart(node)) return "its GPU needs more than a restart";
   if (state.on_its_own) return "";  // its runs are the host's own
-  if (state.level < kGateOwnRepair) return kOldCluster;
+  if (state.level < kGateOwnRepair) return "the cluster's engine level is too low";
   if (!spec.parts.empty()) return "it has several parts";
   if (node.work || node.owner == Owner::Person) return "an operator is working on it";
   if (node.halted) return "a playbook or a run has stopped it";
@@ -249,44 +248,6 @@ std::map<std::string, std::uint64_t> extract_digests(const State& state,
     }
   }
   return digests;
-}
-
-State extract_from_watches(const std::string& host, const std::vector<Watch>& watches,
-                           const std::vector<DirectorWatch>& balancers) {
-  State extract = host_extract::without_nodes(State{}, host, Time{1});
-  for (const Does does : {Does::TakeOut, Does::PutBack})
-    extract.spec.own[does].declared.means.does = does;
-  for (const DirectorWatch& balancer : balancers) {
-    if (balancer.kind != kGatewayKind) continue;
-    ServiceSpec& service = extract.spec.services.emplace_back(host_extract::reduced(
-        {.name = balancer.service,
-         .traffic = {.kind = balancer.kind, .title = "the gateway", .options = balancer.options},
-         .builtin = BuiltIn::Isolate,
-         .hang_after = balancer.hang_after},
-        {host}));
-    for (const Watch& watch : watches) {
-      const auto listed = balancer.gateway.nodes.find(watch.node);
-      if (listed == balancer.gateway.nodes.end() || extract.nodes.size() >= kExtractOtherNodesMax ||
-          std::ranges::count(watch.probes, From::Each, &ProbeSpec::from) == 0)
-        continue;
-      service.model = watch.model;
-      service.access = watch.access;
-      service.probes = watch.probes;
-      std::erase_if(service.probes, [](const ProbeSpec& one) { return one.from == From::Host; });
-      NodeState& node = host_extract::append_node(
-          extract, {.name = watch.node, .address = watch.address},
-          {.service = service.name,
-           .watch_revision = watch.revision,
-           .proven = true,
-           .canary_passed = true,
-           .admin = listed->second.out ? Admin::Isolated : Admin::InService});
-      for (const ProbeSpec& probe : watch.probes) {
-        if (is_on_site(probe.from)) node.on_site[probe.from] = {host};
-      }
-      extract.on_its_own.value().left_alone[watch.node] = host_extract::kOldCluster;
-    }
-  }
-  return extract;
 }
 
 }  // namespace fettle::core

@@ -23,9 +23,4 @@ std::map<std::string, State> extracts_for(const State& state, const std::set<std
 std::map<std::string, std::uint64_t> extract_digests(const State& state,
                                                      const std::set<std::string>& hosts);
 
-/// A substitute for an agent whose voter is too old to send an extract. It allows verdicts, and no
-/// restart. The caller sets State::cluster, generation and applied.
-State extract_from_watches(const std::string& host, const std::vector<Watch>& watches,
-                           const std::vector<DirectorWatch>& balancers);
-
 }  // namespace fettle::core

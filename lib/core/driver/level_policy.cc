@@ -13,22 +13,17 @@
 namespace fettle::core {
 namespace {
 
-bool is_newer_kind_of_unit(std::string_view unit) {
-  return unit_kind(unit) != UnitKind::System && unit_kind(unit) != UnitKind::Container;
-}
-
-/// The name of a node, playbook or rollout that names such a unit.
-std::optional<std::string> first_with_unit(const Spec& spec, bool (*is_such)(std::string_view)) {
-  const auto in = [&](const Options& input) {
-    return is_such(input.contains("container") ? unit_of_container("")
-                                               : text_option(input, "unit"));
+/// The name of a node, playbook or rollout that names a container.
+std::optional<std::string> first_with_container(const Spec& spec) {
+  const auto in = [](const Options& input) {
+    return input.contains("container") || is_container(text_option(input, "unit"));
   };
   const auto names_one = [&](const StepSpec& step) {
     return in(step.input) || in(step.compensate.input);
   };
   for (const ServiceSpec& service : spec.services) {
     for (const NodeSpec& node : service.nodes) {
-      if (std::ranges::any_of(parts_of(node), is_such, &PartSpec::unit)) return node.name;
+      if (std::ranges::any_of(parts_of(node), is_container, &PartSpec::unit)) return node.name;
     }
   }
   for (const PlaybookSpec& playbook : spec.playbooks) {
@@ -80,13 +75,10 @@ Status check_discovery_level(const State& state, const ServiceSpec& service) {
   return needs_level(state, "`port` of " + node->name, kGateDiscovery);
 }
 
-Status check_unit_level(const State& state, const Spec& spec) {
-  if (state.level >= kGateUnitKinds) return {};
-  if (const auto user = first_with_unit(spec, is_newer_kind_of_unit)) {
-    return needs_level(state, "the user's unit or `restart_command` of " + *user, kGateUnitKinds);
-  }
-  const auto user = first_with_unit(spec, is_container);
-  if (state.level >= kGateContainers || !user) return {};
+Status check_container_level(const State& state, const Spec& spec) {
+  if (state.level >= kGateContainers) return {};
+  const auto user = first_with_container(spec);
+  if (!user) return {};
   return needs_level(state, "`container` of " + *user, kGateContainers);
 }
 
@@ -124,7 +116,7 @@ Status check_level(const State& state, const Spec& spec) {
   for (const auto& [word, gate] : spec.gates) {
     if (state.level < gate) return needs_level(state, "`" + word + "`", gate);
   }
-  FETTLE_CHECK(check_unit_level(state, spec));
+  FETTLE_CHECK(check_container_level(state, spec));
   for (const PlaybookSpec& playbook : spec.playbooks) {
     const auto step = std::ranges::find_if(playbook.steps, stops_host);
     if (state.level < kGateHostReports && step != playbook.steps.end()) {

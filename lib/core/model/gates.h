@@ -13,6 +13,10 @@ namespace fettle::core {
 /// The highest engine level that this version supports (cluster/level.h).
 inline constexpr std::uint32_t kEngineLevel = 7;
 
+/// Every member of a cluster supports this level at least; an older one is refused. The cluster's
+/// own level may be lower, by its stored data or by an operator's hold.
+inline constexpr std::uint32_t kOldestMemberLevel = 7;
+
 // Level 1: the release at commit d0984e1. It has no gates.
 
 // Level 2: release 0.2.0, at commit c504ccb.
@@ -87,8 +91,6 @@ inline constexpr std::uint32_t kGateQuietChanges = 4;
 inline constexpr std::uint32_t kGateGatewayDowntime = 4;
 /// Opinions and suspicions carry the figures behind them (model/evidence/measurement.h).
 inline constexpr std::uint32_t kGateMeasurements = 4;
-/// An agent with a gateway is told what it needs without a leader (group/wire.h).
-inline constexpr std::uint32_t kGateLeaderless = 4;
 /// Reasons and alerts say "node", "respond", "cluster" and "operator" (state/wording.h).
 inline constexpr std::uint32_t kGateVocabulary = 4;
 
@@ -111,9 +113,6 @@ inline constexpr std::uint32_t kGateStartObstacles = 5;
 /// Observers learn whether a node has users, and may get fewer canaries (model/request_kind.h).
 inline constexpr std::uint32_t kGateFootprint = 5;
 
-/// A node may run as a user's unit or under `fettle up`, or have a restart command (unit_name.h).
-inline constexpr std::uint32_t kGateUnitKinds = 5;
-
 /// Members report a fault's cause (model/diagnosis.h), and there are more kinds of receivers.
 inline constexpr std::uint32_t kGateCauses = 5;
 /// A fault has one alert, which is updated only with news (paging/pages.h, paging/bridged.h).
@@ -132,8 +131,6 @@ inline constexpr std::uint32_t kGateHealthEndsWait = 5;
 inline constexpr std::uint32_t kGateRoleChanges = 5;
 
 // Level 6: release 0.6.0, at commit feeea63f.
-/// The gateway can take its engine's place: `transparent` and `also_listen`.
-inline constexpr std::uint32_t kGateTransparent = 6;
 /// `keep_alive`. Alerts have the usual time of a start, and name a request that was banned. The
 /// timeline says that the gateway takes a hung node's requests back.
 inline constexpr std::uint32_t kGateLongStarts = 6;

@@ -105,6 +105,7 @@ class Stranger {
   wire::Hello hello(MemberRole role) {
     facts.name = options_.cert;
     facts.role = role;
+    facts.level = core::kEngineLevel;
     const auto known = voter_.incarnations.find(facts.name);
     facts.incarnation = known == voter_.incarnations.end() ? "i-stranger" : known->second;
     wire::Hello hello = voter_;  // as good as it can be forged
