@@ -104,17 +104,9 @@ std::optional<ServerWish> wish_to_release(const HeldServer& held, const core::Se
   return ServerWish{admin, left.shares.empty() ? 0 : kUsualShare};
 }
 
-/// Without a diversion it has format 1, which the release before can read.
 std::string held_bytes(const Held& held) {
-  Writer writer;
-  writer.level = 1;
-  for (const auto& [key, servers] : held) {
-    for (const auto& [name, server] : servers) {
-      if (server.diverted_from > 0) writer.level = 2;
-    }
-  }
-  writer(held);
-  return header_of(writer.level) + writer.take();
+  constexpr std::uint32_t kFormat = 2;
+  return header_of(kFormat) + encode(held, kFormat);
 }
 
 Result<Held> held_from(std::string_view bytes) {

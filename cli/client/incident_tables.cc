@@ -54,16 +54,9 @@ std::string times_of(const ordered_json& incident) {
   return text + ", resolved " + time_cell(incident["resolved_at"]);
 }
 
-/// An older daemon sends no summary.
 void print_head(const ordered_json& incident) {
   const std::string head = bold("incident " + cell(incident["id"])) + ": " + subject_of(incident) +
                            " " + coloured(cell(incident["verdict"]));
-  if (!incident.contains("summary")) {
-    line(head + ": " + cell(incident["reason"]));
-    if (const std::string cause = incident.value("cause", ""); !cause.empty())
-      line(printable(cause));
-    return;
-  }
   const ordered_json& summary = incident["summary"];
   line(head);
   line("users:    " + cell(summary["users"]));
@@ -113,7 +106,7 @@ void print_incident(const ordered_json& incident) {
   print_head(incident);
   line(times_of(incident));
   ordered_json place = incident;
-  if (incident.contains("summary")) place.erase("next_act");
+  place.erase("next_act");
   print_unit_and_next_act(place);
   for (const ordered_json& fault : incident.value("earlier_faults", ordered_json::array())) {
     line("earlier:  " + time_cell(fault["began_at"]) + " to " + time_cell(fault["ended_at"]) +

@@ -16,8 +16,7 @@ void print_diversion(const ordered_json& node);
 std::string runs_as(const ordered_json& node);
 /// The same for each of its parts, if it has any.
 std::string runs_as_parts(const ordered_json& node);
-/// What happens next, with the key that changes it. Empty if the node needs nothing, or the member
-/// is of release 0.2.0.
+/// What happens next, with the key that changes it. Empty if the node needs nothing.
 std::string next_act_text(const ordered_json& node);
 /// A line for each of these two that is not empty.
 void print_unit_and_next_act(const ordered_json& node);

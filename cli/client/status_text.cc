@@ -88,11 +88,6 @@ void print_nodes_of(const ordered_json& service, bool verbose) {
 /// `otherwise`: as in print_summary().
 void print_service(const ordered_json& service, bool verbose, const std::string& otherwise) {
   const ordered_json& nodes = service["nodes"];
-  if (!service.contains("summary")) {  // an older daemon
-    line("service " + bold(cell(service["name"])) + ": " + cell(service["serving"]) + " of " +
-         cell(service["total"]) + " can serve requests. " + service.value("outage", ""));
-    return print_nodes_of(service, true);
-  }
   const ordered_json& summary = service["summary"];
   print_summary(summary, nodes.size() > 1 ? "service " : "", otherwise);
   if (nodes.size() == 1 && nodes[0]["unit"] != core::kUpUnit) {

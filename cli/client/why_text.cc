@@ -93,11 +93,10 @@ void print_rules(const ordered_json& why) {
   for (const ordered_json& host : why["pending_hosts"]) {
     line("pending:  the load balancer on " + cell(host) + " is not in the wanted state");
   }
-  for (const ordered_json& guard : why.value("stop_guards", ordered_json::array())) {
+  for (const ordered_json& guard : why["stop_guards"]) {
     line("guard:    " + cell(guard["guard"]) + ": " + cell(guard["condition"]));
     line("          stops, by initiator: " + cell(guard["responses"]));
   }
-  if (!why.contains("hang_limit")) return;  // an older daemon
   const ordered_json& limit = why["hang_limit"];
   line("hung if:  " + cell(limit["text"]) + " (limit `" + cell(limit["name"]) + "`" +
        (limit["key"] == "" ? "" : ", key `" + cell(limit["key"]) + "`") + ")");
@@ -106,7 +105,6 @@ void print_rules(const ordered_json& why) {
 }  // namespace
 
 void print_why(const ordered_json& why, bool verbose) {
-  if (!why.contains("summary")) return print_rules(why);  // an older daemon
   print_summary(why["summary"]);
   if (verbose) {
     line("");

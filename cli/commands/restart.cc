@@ -112,16 +112,6 @@ std::vector<ordered_json> nodes_called(Client& client, const std::string& name) 
   return nodes;
 }
 
-/// After an upgrade, a `fettle up` of release 0.6.0 may still run.
-Result<ordered_json> post_stop_or_start(Client& client, const std::string& path,
-                                        const ordered_json& body) {
-  auto response = client.post(path, body);
-  if (response || response.error().what != "no such path") return response;
-  return fail(response.error().code,
-              "An older version of Fettle still runs, which lacks this command. Restart it, for "
-              "example by repeating `fettle up --install`.");
-}
-
 }  // namespace
 
 int restart(const Common& common, const RestartOptions& options) {
@@ -141,7 +131,7 @@ int restart(const Common& common, const RestartOptions& options) {
 
 int stop(const Common& common, const StopOptions& options) {
   Client client(common);
-  const auto answer = post_stop_or_start(client, "/v1/stop",
+  const auto answer = client.post("/v1/stop",
                                          {{"name", options.name},
                                           {"for", options.length},
                                           {"reason", options.reason},
@@ -159,7 +149,7 @@ int stop(const Common& common, const StopOptions& options) {
 int start(const Common& common, const StopOptions& options) {
   Client client(common);
   const auto answer =
-      post_stop_or_start(client, "/v1/start", {{"name", options.name}, {"reason", options.reason}});
+      client.post("/v1/start", {{"name", options.name}, {"reason", options.reason}});
   if (!answer || options.no_wait || !answer->contains("run")) return tell(common, answer);
   const int code = follow_planned_run(common, client, *answer, "start");
   if (code == 1)

@@ -131,12 +131,6 @@ Status print_logs(const Common& common, const Options& options) {
   FETTLE_TRY(const std::optional<up::Paths> own, find_own_up(common, options));
   if (!own) return print_of_node(with_stored_spec(common), options);
   if (has_output(*own) || !up::holder_of(*own)) return print_of_up(*own, options);
-  if (up::read_record(*own)) {
-    return fail(Code::NotFound,
-                "An older version of `fettle up` still runs, which keeps no output. Read its "
-                "terminal, or after --install: journalctl --user-unit fettle-up-" +
-                    own->name);
-  }
   return print_of_node({.socket = own->socket()}, options);  // it may have URLs, and no command
 }
 

@@ -235,10 +235,7 @@ std::string why_restart(const Changes& changes, const Present& present) {
     return "it reads " + joined(changes.fixed_options) + " only at its start";
   if (!changes.of_engine && present.is_other_program) return "another version of it still runs";
   if (!changes.of_engine && !needs_start(present)) return "";
-  if (!present.takes_commands) {
-    return present.is_other_program ? "the version that runs cannot take a new command"
-                                    : "it cannot restart this engine alone";
-  }
+  if (!present.takes_commands) return "it cannot restart this engine alone";
   if (present.old_addresses == present.new_addresses) return "";
   return "the gateway moves from " + present.old_addresses + " to " + present.new_addresses;
 }

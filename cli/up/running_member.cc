@@ -129,7 +129,7 @@ void RunningMember::ask_for_outlook() {
   outlook_due_ = !asking_.start(
       [text, socket = paths_.socket()] {
         const auto services = read_services({.socket = socket});
-        if (services && !services->empty() && services->front().contains("summary"))
+        if (services && !services->empty())
           *text = outlook_sentences(services->front().at("summary"));
       },
       [this, text] {

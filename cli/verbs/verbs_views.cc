@@ -7,7 +7,7 @@
 
 namespace fettle::cli {
 
-/// Only the member on the node's host has the readings, and an older member lacks the route.
+/// Only the member on the node's host has the readings.
 static void print_conditions(const Common& common, const std::string& node) {
   const auto read =
       Client(static_cast<const Daemon&>(common)).get("/v1/nodes/" + url_part(node) + "/conditions");

@@ -248,7 +248,7 @@ struct ServiceStatus {
   std::uint64_t waiting = 0;                   // now, for a server
   /// By name_of(RefusalReason). Those for a shortage are also in `requests` and `lost`.
   std::map<std::string, std::uint64_t> refused;
-  std::optional<ServiceTraffic> traffic;  // release 0.3.0 has none
+  std::optional<ServiceTraffic> traffic;  // only if the Survey asks for it
   /// ServiceConfig::maintained_until_ms once the gateway has left its address, and else 0.
   std::uint64_t left_until_ms = 0;
 };

@@ -12,9 +12,6 @@
 namespace fettle::gateway {
 namespace {
 
-/// As `WatchdogSec` in the unit.
-constexpr const char* kDefaultWatchdogUs = "10000000";
-
 std::string variable_or_empty(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? "" : value;
@@ -38,9 +35,7 @@ FreezeGuard::FreezeGuard(bool reloaded) : address_(variable_or_empty("NOTIFY_SOC
   if (address_.empty()) return;
   if (address_.front() == '@') address_.front() = '\0';
   socket_ = io::Descriptor(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  // A reload keeps the environment of the unit's start. So after a reload, the variable is missing
-  // only if that start was of a release whose unit had no watchdog.
-  setenv("WATCHDOG_USEC", reloaded ? kDefaultWatchdogUs : "0", 0);
+  setenv("WATCHDOG_USEC", "0", 0);  // systemd sets none if the unit has no watchdog
   limit_us_ = variable_or_empty("WATCHDOG_USEC");
   if (reloaded) feed();
 }

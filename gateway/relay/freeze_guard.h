@@ -18,8 +18,7 @@ class FreezeGuard {
 
   /// Call it from the loop, at least once a second. It never blocks.
   void feed();
-  /// Turns it off until the next feed(). The program that a reload executes may be an older one,
-  /// which feeds nothing.
+  /// Turns it off until the next feed(). Nothing feeds it while a reload executes the new program.
   void suspend();
   /// For a forked child: systemd watches only the main process.
   void leave_systemd() { socket_.reset(); }

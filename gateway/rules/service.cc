@@ -227,8 +227,7 @@ Time Service::waits_until(Time since) const {
   if (stopped_) return since;
   const Duration wait = config_->wait;
   if (!recovering_) return std::min(since, no_server_since_.value_or(since)) + wait;
-  // An older fettled does not say who chose it.
-  if (config_->wait_is_fixed || wait != ServiceConfig().wait) return since + wait;
+  if (config_->wait_is_fixed) return since + wait;
   const Duration with_margin = repair_takes_.value_or(kRepairAwaitedMax) * 3 / 2;
   return since + std::max(wait, std::min(with_margin, kRepairAwaitedMax));
 }

@@ -143,7 +143,7 @@ TEST(Procedure, AfterAnUpgradeOnlyANewCommandKeepsThePortOpen) {
   EXPECT_EQ(choose_procedure(kSame, present).kind, Kind::Restart);
   present.takes_commands = false;
   EXPECT_EQ(choose_procedure(kCommand, present).kind, Kind::RestartOnTrial);
-  EXPECT_TRUE(choose_procedure(kCommand, present).why.contains("cannot take a new command"));
+  EXPECT_TRUE(choose_procedure(kCommand, present).why.contains("cannot restart this engine alone"));
 }
 
 TEST(Procedure, AGatewayThatMovesIsAnnounced) {

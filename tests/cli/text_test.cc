@@ -8,6 +8,7 @@
 
 #include "api/views/doctor.h"
 #include "api/views/explanations.h"
+#include "api/views/incident_story.h"
 #include "api/views/views.h"
 #include "cli/client/output.h"
 #include "cli/client/tables.h"
@@ -90,7 +91,7 @@ TEST(CliText, WhyNamesTheContainerTheNextActAndItsKey) {
   EXPECT_TRUE(text.contains("runs as:  container llm2 on gpu1\n")) << text;
   EXPECT_TRUE(text.contains("next:     It is restarted. Setting: `hang_after`.\n")) << text;
   EXPECT_FALSE(text.substr(text.find("\n\n")).contains("once it is healthy")) << text;
-  for (const char* key : {"next_act", "summary"}) why.erase(key);  // as release 0.2.0 responds
+  why["next_act"] = nullptr;
   EXPECT_TRUE(printed(print_verbose_why, why).contains("once it is healthy"));
 }
 
@@ -102,15 +103,6 @@ TEST(CliText, StatusShowsADivertedNode) {
   status["services"][0]["nodes"][0]["reason"] = "it stalls";
   EXPECT_TRUE(
       std::regex_search(printed(print, status), std::regex("chat-a .* diverted .*it stalls")));
-}
-
-TEST(CliText, StatusOfAnOlderDaemonHasItsNodes) {
-  ordered_json status = api::status_view(snapshot_of(single_host()));
-  status["services"][0].erase("summary");
-  const std::string text =
-      printed([](const ordered_json& one) { print_status(one, false); }, status);
-  EXPECT_TRUE(text.starts_with("service chat: 1 of 2 can serve") && text.contains("chat-b"))
-      << text;
 }
 
 TEST(CliText, StatusShowsTheGroupOnlyIfThereIsOne) {
@@ -126,11 +118,17 @@ TEST(CliText, StatusShowsTheGroupOnlyIfThereIsOne) {
   EXPECT_TRUE(group.contains("leader gpu2, term 7") && group.contains("voter")) << group;
 }
 
+ordered_json view_with_summary(const core::Incident& incident) {
+  ordered_json view = api::incident_view(incident);
+  view["summary"] = api::summary_view(single_host(), incident);
+  return view;
+}
+
 TEST(CliText, AnIncidentExplainsItsRulesAndHasNoVotesOnOneHost) {
   core::Incident incident = api::example_incident();
   incident.mttd_ms = 164135;
   incident.timeline.push_back(entry_at(1, "blocked", "last_answers: 2 requests run"));
-  ordered_json view = api::incident_view(incident);
+  ordered_json view = view_with_summary(incident);
   api::add_explanations(view, single_host(), incident);
   const std::string text = printed(print_incident, view);
   EXPECT_TRUE(text.contains("detected after 2 min 44 s")) << text;
@@ -169,9 +167,9 @@ TEST(CliText, DurationsHaveAUnitThatFits) {
 TEST(CliText, AnIncidentSaysWhenItsNodeWasDiverted) {
   core::Incident incident;
   incident.node = "chat-a";
-  EXPECT_FALSE(printed(print_incident, api::incident_view(incident)).contains(", diverted 20"));
+  EXPECT_FALSE(printed(print_incident, view_with_summary(incident)).contains(", diverted 20"));
   incident.diverted_at = api::kExampleTime;
-  EXPECT_TRUE(printed(print_incident, api::incident_view(incident)).contains(", diverted 20"));
+  EXPECT_TRUE(printed(print_incident, view_with_summary(incident)).contains(", diverted 20"));
 }
 
 TEST(CliText, DoctorSaysWhereAlertsGo) {

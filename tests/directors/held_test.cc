@@ -93,6 +93,14 @@ TEST(Held, TheFileIsReadWholeOrRefused) {
   }
 }
 
+TEST(Held, AFileOfFormat1IsRead) {
+  const DirectorKey key{"haproxy", {{"socket", std::string("/s")}}};
+  std::string bytes = held_bytes({{key, after(Ready, {Maint})}});
+  bytes.replace(bytes.find("2\n"), 1, "1");
+  bytes.resize(bytes.size() - sizeof HeldServer::diverted_from);
+  EXPECT_TRUE(held_from(bytes).value().at(key).at("a").out);
+}
+
 TEST(Held, ARestoreEndsItAlsoIfTheSpecNamesMoreBackendsByNow) {
   const auto at = [](std::vector<std::string> backends) {
     return DirectorKey{"haproxy", {{"backend", backends}}};
