@@ -8,7 +8,6 @@
 #include "core/model/drill_keys.h"
 #include "core/model/rollout_keys.h"
 #include "spec/common_keys.h"
-#include "spec/old_forms.h"
 #include "spec/parse.h"
 #include "spec/profile_keys.h"
 
@@ -316,23 +315,6 @@ ordered_json of_tests() {
           {"description", "what the playbooks are to do; for `fettle test`"}};
 }
 
-/// What spec/old_forms.h translates.
-void add_old_forms(ordered_json& service) {
-  ordered_json& builtin = service["builtin"];
-  const ordered_json words = {{"enum", builtin["enum"]}};
-  const ordered_json old_word = {
-      {"const", true}, {"deprecated", true}, {"description", "deprecated: write `isolate`"}};
-  builtin.erase("enum");
-  builtin["anyOf"] = ordered_json::array({words, old_word});
-  for (ordered_json& probe : service["probes"]["items"]["anyOf"]) {
-    ordered_json& keys = probe["properties"];
-    if (keys.contains("kind") && keys["kind"]["const"] != "http") continue;
-    keys[spec::kExpectStatus] = {{"type", ordered_json::array({"integer", "string"})},
-                                 {"deprecated", true},
-                                 {"description", "deprecated: write `pass: status == 200`"}};
-  }
-}
-
 }  // namespace
 
 int print_schema() {
@@ -364,7 +346,6 @@ int print_schema() {
              ordered_json::array());
   const ordered_json of_service = schema["properties"]["services"]["items"]["properties"];
   for (const char* key : spec::kCommonKeyNames) schema["properties"][key] = of_service.at(key);
-  add_old_forms(schema["properties"]["services"]["items"]["properties"]);
   add_spellings(schema);
   schema["patternProperties"]["^x-"] = {{"description", "holds anchors; Fettle ignores it"}};
   schema["anyOf"] = {{{"required", {"version"}}}, {{"required", {"tests"}}}};

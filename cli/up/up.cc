@@ -19,6 +19,7 @@
 #include "cli/up/trial.h"
 #include "io/host/engine_link.h"
 #include "io/host/followed_file.h"
+#include "migration/old_forms.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -83,9 +84,10 @@ int end_with(const Error& error) {
 /// Any other start fails, and keeps that file only for its receivers.
 Status read_files_again(const Options& options, const EngineRecord& record, Settings& settings) {
   if (settings.is_unit && !options.file.empty()) settings.file_secrets = record.file_secrets;
-  Status read = read_named_files(options, settings.is_unit ? record.file : "", settings);
-  if (!read && !options.file.empty() && !record.file.empty()) {
-    settings.file = {options.file, record.file};
+  const std::string last_good = migration::upgrade_spec_text(record.file);
+  Status read = read_named_files(options, settings.is_unit ? last_good : "", settings);
+  if (!read && !options.file.empty() && !last_good.empty()) {
+    settings.file = {options.file, last_good};
     settings.file_secrets = record.file_secrets;
   }
   return read;

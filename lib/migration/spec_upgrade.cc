@@ -3,8 +3,8 @@
 #include "base/text.h"
 #include "core/engine/usable.h"
 #include "core/model/declared.h"
+#include "migration/old_forms.h"
 #include "migration/upgrade.h"
-#include "spec/old_forms.h"
 #include "spec/parse.h"
 
 namespace fettle::migration {
@@ -34,9 +34,9 @@ Result<core::ProbeSpec> upgrade_probe(const format2::Probe& old) {
                         .rise = old.rise,
                         .start_period = old.start_period,
                         .options = upgrade_options(old.options)};
-  const std::string statuses = core::text_option(probe.options, spec::kExpectStatus);
-  if (probe.options.erase(spec::kExpectStatus) == 0) return probe;
-  const auto pass = spec::pass_for_statuses(statuses);
+  const std::string statuses = core::text_option(probe.options, kExpectStatus);
+  if (probe.options.erase(kExpectStatus) == 0) return probe;
+  const auto pass = pass_for_statuses(statuses);
   if (!pass) return fail(Code::Corrupt, "its spec has a damaged `expect_status`");
   probe.pass = *pass;
   return probe;
@@ -100,7 +100,7 @@ Result<core::PlaybookSpec> upgrade_playbook(const format2::Playbook& old) {
   const core::Origin origin = origin_of(old);
   core::Spec holder;  // core::declare() takes a whole spec
   core::PlaybookSpec& playbook = holder.playbooks.emplace_back(core::PlaybookSpec{
-      .name = origin == core::Origin::File ? spec::unreserved(old.name) : old.name,
+      .name = origin == core::Origin::File ? unreserved(old.name) : old.name,
       .origin = origin,
       .mode = old.mode.value,
       .priority = old.priority,

@@ -7,7 +7,7 @@
 
 namespace fettle::spec {
 
-/// The keys at the top of each kind of file. `node_name` is an old form.
+/// The keys at the top of each kind of file. `node_name` is refused, with its replacement.
 inline constexpr std::array<std::string_view, 13> kMemberKeys{
     "name", "node_name", "zone",    "data_dir",         "log",           "listen", "cluster", "tls",
     "spec", "allow",     "secrets", "container_socket", "gateway_socket"};

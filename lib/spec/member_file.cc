@@ -10,7 +10,6 @@
 #include "core/model/ports.h"
 #include "core/model/unit_name.h"
 #include "spec/key_places.h"
-#include "spec/old_forms.h"
 #include "spec/parse.h"
 #include "spec/text.h"
 
@@ -358,6 +357,10 @@ void check_group(Report& report, const Value& root, MemberFile& member) {
 /// A vote has the name, and is stored in a slot of fixed size.
 std::string take_own_name(Reader& reader, const std::string& host_name) {
   constexpr std::size_t kNameBytesMax = 253;  // that of a host in DNS
+  if (reader.has("node_name")) {
+    reader.wrong(*reader.take("node_name"), "node_name", "this key was removed",
+                 "`name`; a member that stands alone then applies its `spec` files at every start");
+  }
   std::string name = reader.text_or("name", host_name);
   if (name.size() > kNameBytesMax && reader.has("name")) {
     reader.wrong(*reader.take("name"), "name", "it is too long", "at most 253 bytes");
@@ -416,10 +419,9 @@ bool is_member_file(const core::SourceFile& file) {
 ParsedMember parse_member(const core::SourceFile& file, const std::string& host_name) {
   ParsedMember parsed;
   MemberFile member;
-  Value root = read_merged(file, parsed.diagnostics);
+  const Value root = read_merged(file, parsed.diagnostics);
   if (!parsed.diagnostics.empty()) return parsed;
   Report report{file.name, Strictness::Apply, parsed.diagnostics, &parsed.warnings};
-  member.spec_applied_once = translate_member_file(report, root);
   {
     Reader reader(report, root, "");
     reader.take_extensions();

@@ -42,7 +42,6 @@ struct MemberFile {
   std::string tls_ca, tls_cert, tls_key;
   std::string tls_ca_key;  // only on the voter that lets hosts join
   std::vector<SpecPattern> spec_files;
-  bool spec_applied_once = false;  // also if it stands alone (spec/old_forms.h)
   std::map<std::string, std::vector<std::string>> allow;
   std::string container_socket;  // empty: Docker's and Podman's defaults
   std::string gateway_socket;    // empty: the default
@@ -53,7 +52,6 @@ struct MemberFile {
   bool alone() const { return members.size() <= 1 && !is_agent(); }
   /// It stands alone and names files: these are the spec, and nobody else sets it.
   bool files_are_spec() const {
-    if (spec_applied_once) return false;
     return alone() && !spec_files.empty() && !members.empty() && members.front().name == name;
   }
 };

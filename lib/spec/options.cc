@@ -376,8 +376,9 @@ std::optional<Option> Reader::word(const OptionSpec& spec, const Value& value,
   const std::string list = joined(spec.words);
   std::vector<std::string> all = spec.words;
   all.insert(all.end(), spec.later.begin(), spec.later.end());
-  wrong(value, name, value.describe() + " is not known here", "one of " + list,
-        value.text == "unhealthy" ? "" : nearest(value.text, all));
+  std::string meant = value.text == "unhealthy" ? "" : nearest(value.text, all);
+  if (name == "builtin" && match_word(value.text, {"true"})) meant = "isolate";
+  wrong(value, name, value.describe() + " is not known here", "one of " + list, meant);
   return std::nullopt;
 }
 

@@ -10,7 +10,6 @@
 #include "spec/causes.h"
 #include "spec/common_keys.h"
 #include "spec/event_triggers.h"
-#include "spec/old_forms.h"
 #include "spec/playbook_warnings.h"
 #include "spec/sections.h"
 #include "spec/text.h"
@@ -235,7 +234,6 @@ Parsed parse_all(std::vector<core::SourceFile> files, Strictness strictness, Tes
   for (Document& document : documents) {
     if (parsed.diagnostics.size() >= kDiagnosticsMax) break;
     Report report{document.file, strictness, parsed.diagnostics, &parsed.warnings};
-    translate_spec_file(report, document.root);
     parse_file(section(report), document);
   }
   if (spec.services.empty()) {  // `fettle validate` may get such a file alone

@@ -8,8 +8,8 @@
 #include "core/model/playbook_traits.h"
 #include "core/repair/playbook_values.h"
 #include "spec/event_triggers.h"
+#include "core/repair/own_playbooks.h"
 #include "spec/keys.h"
-#include "spec/old_forms.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -154,6 +154,10 @@ void parse_playbook(Section& section, const Value& item, const std::string& path
   Reader reader(section.report, item, path);
   core::PlaybookSpec playbook;
   playbook.name = take_name(section, reader, section.names.playbooks);
+  if (core::is_reserved(playbook.name)) {
+    reader.wrong(*reader.take("name"), "name",
+                 "names that begin with builtin- or operator- are reserved", "another name");
+  }
   take_keys(section, reader, playbook, core::condition_values());
   PlacedPlaybook placed{.file = section.report.file, .path = path, .place = item.place};
   if (const Value* verify = reader.take("verify"); verify != nullptr) placed.verify = verify->place;
@@ -173,7 +177,6 @@ void parse_playbook(Section& section, const Value& item, const std::string& path
     section.report.add(item.place, path + ".steps",
                        "more than " + std::to_string(core::kStepsMax) + " steps");
   }
-  section.references.playbooks.back().unlimited = is_unlimited_exec(reader, playbook);
   const std::set<std::string> names = names_in_steps(playbook);
   const bool uses_outputs =
       std::ranges::any_of(std::exchange(section.run_values, {}),

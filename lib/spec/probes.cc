@@ -8,7 +8,6 @@
 #include "core/model/host_probes.h"
 #include "core/model/look_rules.h"
 #include "spec/keys.h"
-#include "spec/old_forms.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -127,7 +126,10 @@ void change_probe(Section& section, Reader& reader, const core::KindSpec& kind,
   const core::Question own =
       is_canary ? core::kCanary : core::Question{kind.fault_class, kind.from};
   take_keys(section, reader, probe, core::readings_of(kind, probe.options));
-  take_expect_status(reader, probe);
+  if (probe.kind == "http" && reader.has("expect_status")) {
+    reader.wrong(*reader.take("expect_status"), "expect_status", "this key was removed",
+                 "`pass`, such as `pass: status == 200`; without it, 200 to 299 pass");
+  }
   if (reader.has("class")) check_class(reader, own, probe);
 }
 

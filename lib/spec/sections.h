@@ -44,7 +44,6 @@ struct PlacedPlaybook {
   Place verify;
   Value when;                      // of its trigger
   bool chose_cooperation = false;  // by its key or by its version
-  bool unlimited = false;          // it may lack `limits` (spec/old_forms.h)
   struct Step {
     Place place;
     std::string path;

@@ -15,7 +15,6 @@
 #include "spec/discover.h"
 #include "spec/gateway_keys.h"
 #include "spec/keys.h"
-#include "spec/old_forms.h"
 #include "spec/text.h"
 
 namespace fettle::spec {
@@ -322,7 +321,7 @@ void parse_service(Section& section, const Value& item, const std::string& path)
     section.report.add(item.place, path + ".nodes",
                        "more than " + std::to_string(core::kNodesMax) + " nodes");
   }
-  if (!replaces_engine_probes(reader)) service.probes = section.engines.at(service.engine).probes;
+  service.probes = section.engines.at(service.engine).probes;
   parse_common_probes(section, service.probes);
   parse_probes(section, reader, service.probes);
   if (const Value* traffic = reader.take("traffic")) {

@@ -101,9 +101,7 @@ class Checker {
                   "`limits: {max_attempts: 3}`, or `throttle: {once_within: 10m}`");
     }
     if (trigger == core::Trigger::Schedule) return;
-    if (!by_itself || (placed_.unlimited && !is_event(trigger)) ||
-        playbook_.limits.max_attempts > 0)
-      return;
+    if (!by_itself || playbook_.limits.max_attempts > 0) return;
     const auto harms = [](const StepSpec& step) { return step.declared.means.destructive; };
     const auto step = std::ranges::find_if(playbook_.steps, harms);
     if (step == playbook_.steps.end()) return;

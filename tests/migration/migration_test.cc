@@ -8,6 +8,7 @@
 #include "core/engine/revisions.h"
 #include "core/health/troubles.h"
 #include "core/state/codec.h"
+#include "migration/old_forms.h"
 #include "migration/snapshot.h"
 #include "migration/upgrade.h"
 #include "tests/spec/spec_files.h"
@@ -78,7 +79,8 @@ TEST(Migration, KeepsWhoIsolatedEachNode) {
 
 TEST(Migration, TheSpecIsWhatItsFilesSayTodayWithTheOldDefaults) {
   const core::State state = migrated();
-  core::Spec parsed = spec::parse(state.spec.sources, spec::Strictness::Apply).spec.value();
+  const std::string text = upgrade_spec_text(state.spec.sources.at(0).text);
+  core::Spec parsed = spec::parse_text(text).spec.value();
   EXPECT_EQ(parsed.services[0].builtin, core::BuiltIn::Isolate);
   parsed.services[0].builtin = core::BuiltIn::Restart;  // the same, for nodes without a unit
   parsed.playbooks[0].steps[3].timeout = std::chrono::seconds(30);  // of wait.healthy

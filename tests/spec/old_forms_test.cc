@@ -1,8 +1,7 @@
-// Files of release 3e0b99c keep their meaning, and get a warning that names the new form.
+// What earlier releases accepted: a removed form is an error that names the new one, and a doubtful
+// one is a warning.
 #include <gtest/gtest.h>
 
-#include "core/engine/usable.h"
-#include "core/model/look_rules.h"
 #include "tests/spec/spec_files.h"
 
 namespace fettle::spec {
@@ -15,118 +14,43 @@ Parsed with_service(const std::string& keys, const std::string& rest = "") {
       keys + "\n" + rest);
 }
 
-Parsed expecting(const std::string& statuses) {
-  return with_service("probes: [{name: p, kind: http, expect_status: " + statuses + "}]");
-}
-
 Parsed with_playbook(const std::string& keys) {
   return with_service("engine: generic",
                       "playbooks: [{mode: enforce, trigger: {verdict: down}, " + keys + "}]");
 }
 
-/// What the only probe makes of a response, given what its kind says of that status.
-core::Outcome judged(const Parsed& parsed, int status, core::Outcome by_kind) {
-  const core::LookRules rules(parsed.spec.value().services.at(0).probes.at(0));
-  return rules.outcome({.outcome = by_kind, .readings = {{"status", double(status)}}});
-}
-
-const std::string kExecStep = "{id: a, action: exec.run, input: {command: [/bin/heal]}}";
-
-TEST(OldForms, NodeNameIsTheMembersName) {
+TEST(OldForms, NodeNameIsRefused) {
   const core::SourceFile file{"m.yaml", "node_name: gpu7\n"};
   EXPECT_TRUE(is_member_file(file));
-  const ParsedMember parsed = parse_member(file, "host");
-  EXPECT_EQ(parsed.member.value().name, "gpu7");
-  EXPECT_EQ(told(parsed.warnings),
-            "m.yaml:1:1: node_name: warning: `node_name` is deprecated: write `name`\n");
+  EXPECT_EQ(told(parse_member(file, "host").diagnostics),
+            "m.yaml:1:12: node_name: this key was removed (expected `name`; a member that stands "
+            "alone then applies its `spec` files at every start)\n");
 }
 
-TEST(OldForms, WithNodeNameTheSpecFilesAreAppliedOnlyOnce) {
-  const ParsedMember old = parse_member({"m.yaml", "node_name: a\nspec: [/s.yaml]\n"}, "host");
-  EXPECT_FALSE(old.member.value().files_are_spec());
-  EXPECT_TRUE(told(old.warnings).contains("m.yaml:2:1: spec: warning: with `node_name`"));
-  const ParsedMember now = parse_member({"m.yaml", "name: a\nspec: [/s.yaml]\n"}, "host");
-  EXPECT_TRUE(now.member.value().files_are_spec());
-}
-
-TEST(OldForms, NodeNameBesideNameIsRefused) {
-  const ParsedMember parsed = parse_member({"m.yaml", "name: a\nnode_name: b\n"}, "host");
-  EXPECT_EQ(
-      told(parsed.diagnostics),
-      "m.yaml:2:1: node_name: both `name` and `node_name` are given (expected `name` alone)\n");
-}
-
-TEST(OldForms, ExpectStatusPassesThatStatusAlone) {
-  using core::Outcome;
-  const Parsed parsed = expecting("404");
-  EXPECT_EQ(judged(parsed, 404, Outcome::CannotProbe), Outcome::Pass);
-  EXPECT_EQ(judged(parsed, 200, Outcome::Pass), Outcome::BadBody);
-  EXPECT_EQ(judged(parsed, 401, Outcome::CannotProbe), Outcome::CannotProbe);
-  EXPECT_TRUE(told(parsed.warnings).contains("write `pass: status == 404`"));
-  EXPECT_FALSE(parsed.spec->services[0].probes[0].options.contains("expect_status"));
-}
-
-TEST(OldForms, ExpectStatusIncludesBothEndsOfARange) {
-  using core::Outcome;
-  const Parsed parsed = expecting("301-399");
-  EXPECT_EQ(judged(parsed, 300, Outcome::BadStatus), Outcome::BadStatus);
-  EXPECT_EQ(judged(parsed, 301, Outcome::BadStatus), Outcome::Pass);
-  EXPECT_EQ(judged(parsed, 399, Outcome::BadStatus), Outcome::Pass);
-  EXPECT_EQ(judged(parsed, 400, Outcome::BadStatus), Outcome::BadStatus);
-  EXPECT_EQ(expecting("200-299").spec.value().services[0].probes[0].pass, "");
-}
-
-TEST(OldForms, AWrongExpectStatusIsRefused) {
-  for (const char* wrong : {"99", "600", "2xx", "300-200", "200-", "[200]", "''"}) {
-    EXPECT_TRUE(told(expecting(wrong).diagnostics).contains("a range such as 200-299")) << wrong;
-  }
-  EXPECT_TRUE(told(expecting("200, pass: status == 200").diagnostics).contains("both `pass` and"));
+TEST(OldForms, ExpectStatusIsRefused) {
+  const Parsed http = with_service("probes: [{name: p, kind: http, expect_status: 200}]");
+  ASSERT_EQ(http.diagnostics.size(), 1U);
+  EXPECT_TRUE(told(http.diagnostics).contains("was removed (expected `pass`, such as"));
   const Parsed tcp = with_service("probes: [{name: p, kind: tcp, expect_status: 200}]");
   EXPECT_TRUE(told(tcp.diagnostics).contains("unknown key 'expect_status'"));
 }
 
-TEST(OldForms, ProbesWithExpectStatusReplaceThoseOfTheEngine) {
-  const Parsed old = with_service("probes: [{name: live, kind: http, expect_status: 200}]");
-  ASSERT_EQ(old.spec.value().services[0].probes.size(), 1U);
-  EXPECT_EQ(old.spec->services[0].probes[0].start_period, core::Duration{0});
-  EXPECT_TRUE(told(old.warnings).contains("these probes replace the engine's"));
-  // A probe without a kind changes one of the engine, which 3e0b99c could not do.
-  const Parsed mixed = with_service("probes: [{name: live, expect_status: 200}]");
-  ASSERT_EQ(mixed.spec.value().services[0].probes.size(), 2U);
-  EXPECT_EQ(mixed.spec->services[0].probes[0].pass, "status == 200");
-}
-
-TEST(OldForms, BuiltinTrueIsolates) {
+TEST(OldForms, BuiltinTrueIsRefused) {
   const Parsed parsed = with_service("builtin: true");
-  EXPECT_EQ(parsed.spec.value().services[0].builtin, core::BuiltIn::Isolate);
-  EXPECT_EQ(told(parsed.warnings),
-            "a.yaml:5:14: services[0].builtin: warning: `builtin: true` is deprecated: write "
-            "`builtin: isolate`\n");
+  ASSERT_EQ(parsed.diagnostics.size(), 1U);
+  EXPECT_EQ(parsed.diagnostics[0].did_you_mean, "isolate");
 }
 
-TEST(OldForms, ExecRunWithoutLimitsIsUnlimited) {
-  const Parsed parsed = with_playbook("name: p, steps: [" + kExecStep + "]");
-  EXPECT_EQ(parsed.spec.value().playbooks[0].limits.max_attempts, 0U);
-  EXPECT_TRUE(told(parsed.warnings).contains("write `limits: {max_attempts: 3}`"));
+TEST(OldForms, ExecRunWithoutLimitsIsRefused) {
+  const Parsed parsed =
+      with_playbook("name: p, steps: [{id: a, action: exec.run, input: {command: [/bin/heal]}}]");
+  EXPECT_TRUE(told(parsed.diagnostics).contains("`limits: {max_attempts: 3}`"));
 }
 
-TEST(OldForms, APlaybookWithNewerKeysOrActionsStillNeedsLimits) {
-  const std::string post = "{id: b, action: http.request, input: {url: 'http://a', method: POST}}";
-  const std::string newer_key = "name: p, limits: {deadline: 1m}, steps: [" + kExecStep + "]";
-  const std::string newer_action = "name: p, steps: [" + kExecStep + ", " + post + "]";
-  for (const std::string& keys : {newer_key, newer_action}) {
-    const Parsed parsed = with_playbook(keys);
-    EXPECT_TRUE(told(parsed.diagnostics).contains("nothing limits how often")) << keys;
-    EXPECT_EQ(told(parsed.warnings), "");
-  }
-}
-
-TEST(OldForms, AReservedPlaybookNameBecomesOneThatTheEngineAccepts) {
+TEST(OldForms, AReservedPlaybookNameIsRefused) {
   const Parsed parsed =
       with_playbook("name: builtin-isolate, steps: [{id: a, action: traffic.isolate}]");
-  EXPECT_EQ(parsed.spec.value().playbooks[0].name, "builtin_isolate");
-  EXPECT_TRUE(told(parsed.warnings).contains("write `name: builtin_isolate`"));
-  EXPECT_TRUE(core::check_usable(core::command::ApplySpec{.spec = *parsed.spec}));
+  EXPECT_TRUE(told(parsed.diagnostics).contains("playbooks[0].name: names that begin with"));
 }
 
 TEST(OldForms, MoreHealthyNodesThanThereAreIsAWarning) {

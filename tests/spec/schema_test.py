@@ -21,7 +21,7 @@ def problems(text):
 
 
 good = glob.glob("etc/conf.d/*.yaml") + glob.glob("etc/playbooks/*.yaml") + glob.glob("etc/engines/*.yaml")
-good += ["tests/spec/data/tests.yaml", "tests/spec/data/forms.yaml", "tests/releases/spec_3e0b99c.yaml"]
+good += ["tests/spec/data/tests.yaml", "tests/spec/data/forms.yaml"]
 good += glob.glob("etc/cookbook/*.yaml")
 assert len(good) > 8, good
 for path in good:
@@ -38,6 +38,8 @@ for wrong in [
     f"version: 1\nservices: [{{name: chat, {NODES}, confirm_gap: 1m30}}]",
     f"version: 1\nservices: [{{name: chat, {NODES}, model: [a]}}]",
     f"version: 1\nservices: [{{name: chat, {NODES}, failback: Swapped}}]",
+    f"version: 1\nservices: [{{name: chat, {NODES}, builtin: true}}]",
+    f"version: 1\nservices: [{{name: chat, {NODES}, probes: [{{name: p, kind: http, expect_status: 200}}]}}]",
     "version: 1\ndefaults: {}",
     f"version: 1\nservices: [{{name: chat, {NODES}, probes: [{{name: p, kind: tcp, path: /x}}]}}]",
     f"version: 1\nservices: [{{name: chat, {NODES}, traffic: {{kind: haproxy}}}}]",
@@ -47,7 +49,4 @@ for wrong in [
     "tests: [{name: t, sees: {0s: {a: timeout}}, expect: [{action: exec.run}]}]",
 ]:
     assert problems(wrong), wrong
-service = schema["properties"]["services"]["items"]["properties"]
-assert service["builtin"]["anyOf"][1]["deprecated"]
-assert service["probes"]["items"]["anyOf"][0]["properties"]["expect_status"]["deprecated"]
 print(f"{len(good)} files fit")
