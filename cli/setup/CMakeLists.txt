@@ -1,6 +1,6 @@
 # `fettle setup`. The first library decides and is pure; the second looks at the host and acts.
 fettle_library(proposal
-  SOURCES access_advice.cc advice.cc cluster.cc containers.cc coverage.cc deaths.cc engines.cc first_balancer.cc gateway.cc
+  SOURCES access_advice.cc advice.cc cluster.cc containers.cc coverage.cc deaths.cc engines.cc gateway.cc
     engine_ports.cc haproxy.cc in_place.cc listeners.cc model_list.cc plan.cc pools.cc restart_advice.cc services.cc signs.cc words.cc yaml.cc
     compose/compose_plan.cc edit/compose_file.cc edit/connection.cc edit/splice.cc
     override/compose_call.cc override/compose_model.cc override/container_command.cc override/container_settings.cc

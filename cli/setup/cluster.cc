@@ -200,7 +200,7 @@ void check_nodes_are_open(const Found& found, const Options& options, Plan& plan
     for (const core::NodeSpec& node : service.nodes) {
       if (!means_this_host(node.address.host)) continue;
       hidden.push_back(node.name);
-      const bool mendable = options.guided && is_only_in_spec(service) &&
+      const bool mendable = is_only_in_spec(service) &&
                             !also_listens_on(found, node.address, options.address);
       const std::string how =
           mendable ? loopback_advice(found, node.address)

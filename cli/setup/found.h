@@ -28,7 +28,6 @@ inline constexpr const char* kOriginalsFolder = "/etc/fettle/originals";
 inline constexpr const char* kDropInPath = "/etc/systemd/system/fettled.service.d/setup.conf";
 inline constexpr const char* kGatewayUnit = "fettle-gateway.service";
 inline constexpr const char* kHaproxyPath = "/etc/haproxy/haproxy.cfg";
-inline constexpr const char* kHaproxyBesidePath = "/etc/haproxy/fettle.cfg";
 
 /// Ends the note on an engine that a `fettle up` guards.
 inline constexpr const char* kLeftToUp =
@@ -66,8 +65,6 @@ struct Options {
   Words tls_nodes;            // those of `nodes` that were named by https
   bool only_nodes = false;    // they were named by URL
   bool one_listener = false;  // for all services, as `fettle up` has it
-  /// False: a script with only the flags of 0.3.0, which gets the proposal of that release.
-  bool guided = false;
   bool three_voters = false;
   bool recommends = false;  // an operator at a terminal has named no way, so setup chooses one
   bool with_ray = false;

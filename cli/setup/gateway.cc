@@ -97,6 +97,15 @@ void add_changes(const Service& service, const std::string& own_host, Plan& plan
                      "address in the container's network."});
 }
 
+std::string only_node_note(const Service& service) {
+  const std::string start = service.name + " has one node, so it needs no load balancer. Fettle ";
+  const Asked& asked = service.nodes.front().asked;
+  if (asked.auto_removed) return start + "watches it and alerts.";
+  const std::string unit = asked.restarts();
+  return start + (unit.empty() ? "watches it and alerts. A restart needs a unit or a container."
+                               : "watches it, and restarts " + unit + " when it fails.");
+}
+
 }  // namespace
 
 std::optional<std::string> gateway_in_use(const spec::MemberFile& member) {
@@ -134,7 +143,7 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan) {
   const std::string& wanted = *options.gateway;
   std::set<std::uint16_t> used = found.ports;
   used.insert({core::kApiPort, core::kClusterPort});
-  const bool for_network = options.guided && !options.cluster.empty();
+  const bool for_network = !options.cluster.empty();
   core::Address at{for_network ? "0.0.0.0" : "127.0.0.1", spare_port(used)};
   if (!wanted.empty()) {
     FETTLE_TRY(at, spec::read_listen_option(options.listen_flag(), wanted));
@@ -173,6 +182,23 @@ void leave_balancers(Plan& plan) {
   plan.balancers.clear();
   plan.files.clear();
   plan.connection.reset();
+}
+
+void note_unbalanced_services(Plan& plan) {
+  bool has_replicas = false;
+  for (const Service& service : plan.services) {
+    if (!service.backends.empty() || pool_of(plan.balancers, service.name).second != nullptr)
+      continue;
+    if (service.nodes.size() == 1) {
+      plan.notes.push_back(only_node_note(service));
+    } else {
+      has_replicas = true;
+    }
+  }
+  if (!has_replicas) return;
+  plan.notes.emplace_back(
+      "To steer traffic at a load balancer that you have, list the engines there and run setup "
+      "again. A gateway of your own can read them from a file: `traffic: {kind: file}`.");
 }
 
 void offer_gateway(Plan& plan) {

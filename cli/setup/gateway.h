@@ -23,6 +23,9 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan);
 /// Takes back all that would steer another load balancer.
 void leave_balancers(Plan& plan);
 
+/// For a plan without the gateway: says what Fettle does for services that have no load balancer.
+void note_unbalanced_services(Plan& plan);
+
 /// Without the flag: says what it would bring.
 void offer_gateway(Plan& plan);
 

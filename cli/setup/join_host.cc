@@ -232,7 +232,6 @@ class HostJoin {
                      .address = address_,
                      .container_socket = options_.container_socket,
                      .gateway = "",
-                     .guided = true,
                      .with_ray = options_.with_ray};
     FETTLE_CHECK(take_urls(options_.urls, look_for));
     const Words named = look_for.nodes;

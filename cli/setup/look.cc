@@ -12,7 +12,6 @@
 #include "cli/setup/engine_ports.h"
 #include "cli/setup/find_balancers.h"
 #include "cli/setup/find_containers.h"
-#include "cli/setup/first_balancer.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/parts/find_parts.h"
 #include "cli/setup/parts/host_parts.h"
@@ -41,7 +40,7 @@ constexpr std::size_t kUnnamedMax = 64;
 constexpr std::size_t kSocketsMax = 8;
 
 /// The `-f` arguments of a HAProxy that runs as root. Any user can name a process `haproxy`.
-Words configs_in_use(const Found& found) {
+Words configs_in_use() {
   for (const std::string& process : io::glob("/proc/[0-9]*")) {
     struct stat owner{};
     if (stat(process.c_str(), &owner) != 0 || owner.st_uid != 0) continue;
@@ -56,9 +55,8 @@ Words configs_in_use(const Found& found) {
     }
     if (!paths.empty()) return paths;
   }
-  const auto usual = found.files.find(kHaproxyPath);  // what setup offered counts once it runs
-  if (usual == found.files.end() || usual->second.starts_with(kOfferHeading)) return {};
-  return {kHaproxyPath};
+  struct stat entry{};
+  return lstat(kHaproxyPath, &entry) == 0 ? Words{kHaproxyPath} : Words{};
 }
 
 Status read_configs(const Words& paths, Found& found) {
@@ -81,13 +79,8 @@ Status use_socket(const std::string& socket, Found& found) {
 }
 
 Status look_at_haproxy(const Options& options, Found& found) {
-  for (const char* path : {kHaproxyPath, kHaproxyBesidePath}) {
-    struct stat entry{};
-    if (lstat(path, &entry) != 0) continue;
-    found.files[path] = io::read_file(path, kConfigBytesMax).value_or("");
-  }
   const bool named = !options.haproxy_configs.empty();
-  const Status read = read_configs(named ? options.haproxy_configs : configs_in_use(found), found);
+  const Status read = read_configs(named ? options.haproxy_configs : configs_in_use(), found);
   if (!read && named) return fail(Code::Invalid, "--haproxy-config: " + read.error().what);
   if (!read) found.notes.push_back(read.error().what + ". Pass --haproxy-config FILE.");
   if (const std::string& socket = options.haproxy_socket; !socket.empty()) {
@@ -426,7 +419,6 @@ Result<Found> look(const Options& options) {
     if (text) found.files[path] = *text;
   }
   const bool is_set_up = only_founds_group(found, options);
-  if (is_set_up && !options.guided) return found;
   if (geteuid() != 0) found.notes.emplace_back("Only root sees all units and sockets. Use sudo.");
   if (!is_set_up && !options.only_nodes) FETTLE_CHECK(look_at_haproxy(options, found));
   const ProcessTable processes = read_processes();

@@ -2,7 +2,6 @@
 
 #include "base/text.h"
 #include "cli/setup/cluster.h"
-#include "cli/setup/first_balancer.h"
 #include "cli/setup/gateway.h"
 #include "cli/setup/parts/host_parts.h"
 #include "cli/setup/pools.h"
@@ -70,7 +69,7 @@ Result<Plan> extend(const Found& found, const Options& options, const spec::Memb
     plan.notes.emplace_back(
         "The spec stays as it is. --receiver, --backend and --node need --replace on this host.");
   }
-  if (options.guided) open_nodes_in_files(found, options.address, plan);
+  open_nodes_in_files(found, options.address, plan);
   plan.files.push_back(file_at(found, kMemberPath, text));
   return plan;
 }
@@ -201,7 +200,7 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
   if (options.gateway) return use_gateway(found, options, plan);
   if (!found.haproxy_files.empty()) plan.advice = advise(found.haproxy, backends, found.socket);
   offer_gateway(plan);
-  offer_balancer(found, plan);
+  note_unbalanced_services(plan);
   return {};
 }
 
@@ -230,22 +229,21 @@ Result<Plan> plan_services(const Found& found, Options& options, const OldMember
                    .container_socket = found.container_socket};
   Plan plan = empty;
   FETTLE_CHECK(take_services(found, options, plan));
-  const bool is_open = options.guided && !options.gateway && !options.no_gateway;
+  const bool is_open = !options.gateway && !options.no_gateway;
   if (is_open && (!old || options.replace) && lacks_balancer(found, plan)) {
     if (auto in_place = recommend_in_place(found, options, plan)) return std::move(*in_place);
     options.gateway = "";
     plan = empty;
     FETTLE_CHECK(take_services(found, options, plan));
-    plan.notes.push_back(
+    plan.notes.emplace_back(
         "No load balancer was found, so this proposal has Fettle's gateway. --no-gateway leaves it "
-        "out." +
-        std::string(options.invite.empty() ? " With --yes, pass --gateway to get it." : ""));
+        "out.");
   }
   if (options.in_place && !in_use.value_or("").empty() && !has(plan.gateway_addresses(), *in_use)) {
     plan.notes.push_back("The gateway will no longer listen at " + *in_use +
                          ". Send its clients to " + few(plan.gateway_addresses()) + ".");
   }
-  if (options.guided && plan.founds_group) open_nodes(found, options.address, plan);
+  if (plan.founds_group) open_nodes(found, options.address, plan);
   for (const auto& [address, asked] : found.servers) {
     if (!options.only_nodes || asked.identity.answers) continue;
     plan.obstacle = to_string(address) + " does not respond. Start it, or leave its URL out.";

@@ -179,9 +179,9 @@ int run(const Common& common, const Options& options, const NamedServers& named,
   std::signal(SIGPIPE, SIG_IGN);  // a server may hang up during a question
   Options meant = options;        // an operator who is asked sees the edits first
   meant.edit = options.edit || (!options.yes && common.format == Format::Table);
-  meant.guided = options.guided || (!options.yes && common.format == Format::Table);
-  meant.recommends =
-      !options.yes && !options.guided && options.cluster.empty() && can_ask_operator(common);
+  const bool names_way = options.one_listener || options.no_gateway || options.in_place ||
+                         !options.invite.empty() || !options.cluster.empty();
+  meant.recommends = !options.yes && !names_way && can_ask_operator(common);
   const Status done = set_up(common, meant, named, compose);
   std::fflush(stdout);
   return done ? 0 : say(done.error());

@@ -10,34 +10,32 @@ namespace fettle::cli {
 
 namespace {
 
-/// The options that 0.3.0 did not have. Each of them asks for the guided proposal.
-std::vector<const CLI::Option*> add_guided_options(CLI::App& verb, setup::Options& options,
-                                                   setup::NamedServers& named,
-                                                   std::string& listen) {
+/// The options that say which servers, and how their traffic and other hosts reach this one.
+void add_traffic_options(CLI::App& verb, setup::Options& options, setup::NamedServers& named,
+                         std::string& listen) {
   CLI::Option* urls = verb.add_option("url", named.urls,
                                       "only these servers, behind the gateway, as in `fettle up`");
   const auto add = [&verb](const char* name, const char* type, auto& into, const char* help) {
     return verb.add_option(name, into, help)->type_name(type);
   };
-  return {urls,
-          add("--listen", "ADDR", listen, "use the gateway, with this one address for all services")
-              ->excludes("--gateway"),
-          verb.add_flag("--no-gateway", options.no_gateway, "do not propose the gateway"),
-          verb.add_flag("--in-place", options.in_place,
-                        "the gateway takes each engine's address, so no client changes")
-              ->excludes("--no-gateway", "--gateway"),
-          add("--invite", "NAME", options.invite,
-              "create a cluster if needed, and print the command for this other host"),
-          verb.add_flag("--three-voters", options.three_voters,
-                        "with --invite of a third host: make all three voters")
-              ->needs("--invite"),
-          add("--api-key-file", "FILE", named.api_key_file,
-              "with URLs: a file with the servers' API key; default: $FETTLE_API_KEY")
-              ->needs(urls),
-          add("--tls-ca", "FILE", named.tls_ca, "with URLs: the CA of https servers")->needs(urls),
-          add("--path", "PATH", options.paths, "with URLs: another path that the gateway passes")
-              ->allow_extra_args(false)
-              ->needs(urls)};
+  add("--listen", "ADDR", listen, "use the gateway, with this one address for all services")
+      ->excludes("--gateway");
+  verb.add_flag("--no-gateway", options.no_gateway, "do not propose the gateway");
+  verb.add_flag("--in-place", options.in_place,
+                "the gateway takes each engine's address, so no client changes")
+      ->excludes("--no-gateway", "--gateway");
+  add("--invite", "NAME", options.invite,
+      "create a cluster if needed, and print the command for this other host");
+  verb.add_flag("--three-voters", options.three_voters,
+                "with --invite of a third host: make all three voters")
+      ->needs("--invite");
+  add("--api-key-file", "FILE", named.api_key_file,
+      "with URLs: a file with the servers' API key; default: $FETTLE_API_KEY")
+      ->needs(urls);
+  add("--tls-ca", "FILE", named.tls_ca, "with URLs: the CA of https servers")->needs(urls);
+  add("--path", "PATH", options.paths, "with URLs: another path that the gateway passes")
+      ->allow_extra_args(false)
+      ->needs(urls);
 }
 
 }  // namespace
@@ -94,7 +92,7 @@ void add_setup(CLI::App& app, Chosen& chosen) {
           "send the traffic through Fettle's gateway; ADDR is optional: IP:PORT, or PORT")
           ->expected(0, 1);
   const auto named = std::make_shared<setup::NamedServers>();
-  const auto guided = add_guided_options(*verb, *options, *named, *listen);
+  add_traffic_options(*verb, *options, *named, *listen);
   add("--compose-file", "FILE", options->compose_files,
       "with --in-place: a Compose file, as for `-f`; may be repeated; default: this folder's")
       ->allow_extra_args(false)
@@ -105,8 +103,7 @@ void add_setup(CLI::App& app, Chosen& chosen) {
       "only write a Compose project with fettled and the gateway into this folder")
       ->check([](const std::string& folder) { return folder.empty() ? "it needs a folder" : ""; })
       ->excludes("--cluster", "--address", "--invite", "--no-gateway");
-  verb->callback([&chosen, options, verb, gateway, listen, named, guided, compose] {
-    options->guided = std::ranges::any_of(guided, [](auto* one) { return one->count() > 0; });
+  verb->callback([&chosen, options, verb, gateway, listen, named, compose] {
     options->one_listener = verb->count("--listen") > 0 || !named->urls.empty();
     if (gateway->count() > 0 || options->one_listener) options->gateway = *listen;
     constexpr std::string_view kScheme = "unix://";  // as in DOCKER_HOST

@@ -42,8 +42,7 @@ class Adopting : public testing::Test {
   Options options{.receiver = "https://hooks.example/x",
                   .cluster = "fettle",
                   .address = "10.0.0.1",
-                  .invite = "gpu2",
-                  .guided = true};
+                  .invite = "gpu2"};
   Candidate candidate{"chat",
                       "anna",
                       kUpUnit,

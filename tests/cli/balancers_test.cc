@@ -339,40 +339,17 @@ Found engines(const std::string& host, std::uint16_t count) {
   return found;
 }
 
-TEST(SetupOffer, HasEachRecommendedSettingAndNeedsNoAdvice) {
-  const Plan plan = make_plan(engines("10.0.0.1", 3), {}).value();
-  const File& file = plan.files.at(0);
-  EXPECT_EQ(file.path, kHaproxyPath);
-  for (const std::string& line : split(recommended(), "\n")) {
-    const bool own = line.contains('#') || line.contains("chat") || line.contains("bind");
-    EXPECT_TRUE(own || file.text.contains(line + "\n")) << line;
-  }
-  EXPECT_TRUE(file.text.contains("bind :8081\n"));
-  const Plan next = make_plan(site(file.text), {}).value();
-  EXPECT_EQ(next.advice, Words{});
-  EXPECT_EQ(next.services.at(0).name, plan.services.at(0).name);
-  EXPECT_EQ(next.services.at(0).nodes.at(2).name, plan.services.at(0).nodes.at(2).name);
+TEST(SetupWithoutGateway, SaysWhatFettleDoesForAnOnlyNode) {
+  const Plan plan = make_plan(engines("10.0.0.1", 1), {.no_gateway = true}).value();
+  EXPECT_TRUE(joined(plan.notes).contains("watches it, and restarts vllm@8001.service"));
 }
 
-TEST(SetupOffer, DoesNotOpenLoopbackEnginesToTheNetwork) {
-  EXPECT_TRUE(make_plan(engines("127.0.0.1", 2), {})->files.at(0).text.contains("bind 127.0.0.1:"));
-}
-
-TEST(SetupOffer, NeverReplacesAFile) {
-  Found found = engines("10.0.0.1", 2);
-  found.files[kHaproxyPath] = "global\n";
-  EXPECT_EQ(make_plan(found, {.replace = true})->files.at(0).path, kHaproxyBesidePath);
-  found.files[kHaproxyBesidePath] = "mine\n";
-  EXPECT_EQ(make_plan(found, {.replace = true})->files.at(0).path, kSpecPath);
-}
-
-TEST(SetupOffer, IsNotMadeForOneEngineOrBesideALoadBalancer) {
-  const Plan single = make_plan(engines("10.0.0.1", 1), {}).value();
-  EXPECT_EQ(single.files.at(0).path, kSpecPath);
-  EXPECT_TRUE(joined(single.notes).contains("watches it, and restarts vllm@8001.service"));
+TEST(SetupWithoutGateway, SaysHowToSteerReplicasAtALoadBalancerThatItCannotRead) {
   Found found = engines("10.0.0.1", 2);
   found.balancers = {{.kind = "nginx"}};
-  EXPECT_EQ(make_plan(found, {})->files.at(0).path, kSpecPath);
+  const Plan plan = make_plan(found, {}).value();
+  EXPECT_EQ(plan.gateway_addresses(), Words{});
+  EXPECT_TRUE(joined(plan.notes).contains("list the engines there"));
 }
 
 }  // namespace fettle::cli::setup::balancers_test

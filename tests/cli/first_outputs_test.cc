@@ -24,7 +24,7 @@ Found host_with_unit() {
 
 /// An operator runs it at a terminal, and agrees.
 void record_setup(const std::string& file, const Found& found) {
-  const Options options{.receiver = "http://pager/", .guided = true, .recommends = true};
+  const Options options{.receiver = "http://pager/", .recommends = true};
   const Plan plan = make_plan(found, options).value();
   ASSERT_EQ(plan.obstacle, "");
   const std::string text = golden::printed([&] {

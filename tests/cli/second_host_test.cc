@@ -263,7 +263,7 @@ Found host_with(const std::string& second) {
 }
 
 Options inviting() {
-  return {.cluster = "prod", .address = "10.0.0.1", .invite = "gpu2", .guided = true};
+  return {.cluster = "prod", .address = "10.0.0.1", .invite = "gpu2"};
 }
 
 TEST(FirstHost, OpensTheAddressesOfItsProposalAndOfItsFiles) {
@@ -274,7 +274,7 @@ TEST(FirstHost, OpensTheAddressesOfItsProposalAndOfItsFiles) {
   EXPECT_EQ(fresh.gateway_changes.at(0).text,
             "Send the clients of qwen to http://10.0.0.1:8080/v1");
 
-  const Plan alone = make_plan(found, {.guided = true}).value();
+  const Plan alone = make_plan(found, {}).value();
   for (const File& file : alone.files) found.files[file.path] = file.text;
   const Plan later = make_plan(found, inviting()).value();
   EXPECT_EQ(later.obstacle, "");

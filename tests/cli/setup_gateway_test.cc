@@ -24,24 +24,22 @@ Found host_with(const Words& models) {
   return found;
 }
 
-TEST(SetupGateway, IsOnlyOfferedWithoutTheFlag) {
-  const Plan alone = make_plan(host_with({"chat"}), {.yes = true}).value();
+TEST(SetupGateway, IsOnlyOfferedBesideALoadBalancerOrAfterNoGateway) {
+  const Plan alone = make_plan(host_with({"chat"}), {.yes = true, .no_gateway = true}).value();
   EXPECT_TRUE(alone.gateway_offer.contains("needs no other load balancer"));
   EXPECT_EQ(alone.gateway_addresses(), Words{});
-  EXPECT_EQ(alone.files.at(0).path, kHaproxyPath);
   const Plan behind = make_plan(site(), {.yes = true}).value();
   EXPECT_TRUE(behind.gateway_offer.contains("the one upstream"));
   EXPECT_EQ(behind.spec->services.at(0).traffic.kind, "haproxy");
 }
 
 TEST(SetupGateway, IsProposedWhereNoLoadBalancerIsFound) {
-  const Plan plan = make_plan(host_with({"chat"}), {.guided = true}).value();
+  const Plan plan = make_plan(host_with({"chat"}), {.yes = true}).value();
   EXPECT_EQ(plan.gateway_addresses(), Words{"127.0.0.1:8081"});
   EXPECT_EQ(plan.files.size(), 2U);
-  EXPECT_EQ(make_plan(site(), {.guided = true})->gateway_addresses(), Words{});
-  EXPECT_EQ(make_plan(host_with({"chat"}), {})->files.at(0).path, kHaproxyPath);
+  EXPECT_EQ(make_plan(site(), {})->gateway_addresses(), Words{});
   EXPECT_FALSE(
-      make_plan(host_with({"chat"}), {.no_gateway = true, .guided = true})->services.at(0).listen);
+      make_plan(host_with({"chat"}), {.no_gateway = true})->services.at(0).listen);
 }
 
 TEST(SetupGateway, ListenIsSharedAndClientsGetAnAddressThatWorks) {

@@ -38,7 +38,7 @@ Found host_with(const std::string& service, const Variables& others = {}) {
 EngineUnit& unit_in(Found& found) { return found.units.by_name.begin()->second; }
 
 Plan plan_for(const Found& found) {
-  return make_plan(found, {.yes = true, .in_place = true, .guided = true}).value();
+  return make_plan(found, {.yes = true, .in_place = true}).value();
 }
 
 Found after_setup(Found found) {
@@ -200,9 +200,9 @@ TEST(UnitMove, OnlyAnOperatorAtATerminalIsOfferedTheMoveUnasked) {
   const auto moves = [](const std::string& service, const Options& options) {
     return make_plan(host_with(service), options).value().moves.size();
   };
-  EXPECT_EQ(moves(kVllm, {.guided = true, .recommends = true}), 1);
-  EXPECT_EQ(moves("ExecStart=/run.sh", {.guided = true, .recommends = true}), 0);
-  EXPECT_EQ(moves(kVllm, {.guided = true}), 0);
+  EXPECT_EQ(moves(kVllm, {.recommends = true}), 1);
+  EXPECT_EQ(moves("ExecStart=/run.sh", {.recommends = true}), 0);
+  EXPECT_EQ(moves(kVllm, {}), 0);
   EXPECT_EQ(moves(kVllm, {.yes = true}), 0);
 }
 

@@ -95,8 +95,8 @@ test('the unit of the gateway', { timeout: 600000, skip: skipWithoutRoot(__filen
     });
 
     await t.test('setup enables it, and the sandboxed fettled makes it listen on a low port', async () => {
-      assert.match(await host.run(...SETUP, '--dry-run'), /run: fettle setup --gateway --dry-run/);
-      assert.match(await host.run(...SETUP, '--gateway', '--dry-run'), /kind: gateway, listen: "127.0.0.1:8080"/);
+      assert.match(await host.run(...SETUP, '--no-gateway', '--dry-run'), /run: fettle setup --gateway --dry-run/);
+      assert.match(await host.run(...SETUP, '--dry-run'), /kind: gateway, listen: "127.0.0.1:8080"/);
       assert.match(await host.run(...SETUP, '--gateway', '80'), /to http:\/\/127.0.0.1:80\/v1/);
       assert.strictEqual(await shown('UnitFileState'), 'enabled');
       await healthy();

@@ -19,10 +19,7 @@ const nodesOf = async (host) => JSON.parse(await host.sh('fettle nodes --output 
 const filesOf = (host) => host.sh('grep -rs "" /etc/fettle; systemctl show fettled fettle-gateway -p MainPID');
 
 async function proposesGateway({ gpu1 }) {
-  assert.match(await gpu1.sh('fettle setup --dry-run'), /gateway, listen: "127.0.0.1:8080"/);
-  const script = await gpu1.sh('fettle setup --yes --dry-run');
-  assert.match(script, /create \/etc\/haproxy\/haproxy.cfg/);
-  assert.doesNotMatch(script, /kind: gateway/);
+  for (const yes of ['', '--yes']) assert.match(await gpu1.sh(`fettle setup ${yes} --dry-run`), /gateway, listen: "127.0.0.1:8080"/);
   await assert.rejects(gpu1.sh('fettle setup --yes localhost:8101 localhost:8103'), /exit 4.*8103 does not respond/s);
 
   await gpu1.sh('systemd-run -u up -p StandardOutput=file:/run/up fettle up --listen :8080 http://0.0.0.0:8101/v1,8102');

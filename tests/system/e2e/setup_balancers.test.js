@@ -225,22 +225,11 @@ test('a broken configuration is named with its line, and nothing is written', OP
   }),
 );
 
-test('without a load balancer, setup writes one that HAProxy runs', OPTIONS, () =>
-  withEngines(async (scene) => {
+test('without a load balancer, a script gets the gateway', OPTIONS, () =>
+  withEngines(async () => {
     await accept(...NODES);
+    assert.match(read(SPEC), /kind: gateway/);
     assert.strictEqual((await propose(...NODES)).obstacle, '', 'a second run changes nothing');
-    const offered = read('/etc/haproxy/haproxy.cfg');
-    put('/etc/haproxy/haproxy.cfg', 'defaults\n  mode http\n');
-    await accept(...NODES);
-    assert.strictEqual(read('/etc/haproxy/haproxy.cfg'), 'defaults\n  mode http\n');
-    assert.strictEqual(read('/etc/haproxy/fettle.cfg'), offered);
-
-    for (const folder of ['/run/haproxy', '/var/lib/haproxy']) fs.mkdirSync(folder);
-    scene.processes.start('haproxy', '/usr/sbin/haproxy', ['-W', '-f', '/etc/haproxy/fettle.cfg']);
-    await eventually(async () => assert.deepStrictEqual(await reached(8080), PORTS), 10000);
-    assert.deepStrictEqual((await propose()).haproxy.advice, []);
-    await accept('--replace');
-    assert.match(read(SPEC), /kind: haproxy\n.*\n +backend: \[be_tiny\]/);
   }),
 );
 
