@@ -79,8 +79,15 @@ TEST(Migration, KeepsWhoIsolatedEachNode) {
 
 TEST(Migration, TheSpecIsWhatItsFilesSayTodayWithTheOldDefaults) {
   const core::State state = migrated();
-  const std::string text = upgrade_spec_text(state.spec.sources.at(0).text);
-  core::Spec parsed = spec::parse_text(text).spec.value();
+  const auto& [name, text] = state.spec.sources.at(0);
+  core::Spec parsed =
+      spec::parse({{name, upgrade_spec_text(text)}}, spec::Strictness::Apply).spec.value();
+  parsed.sources = state.spec.sources;
+  parsed.playbooks[0].limits.max_attempts = 0;
+  // A list of probes replaced that of the engine; today it adds to that.
+  std::erase_if(parsed.services[0].probes, [](const core::ProbeSpec& one) {
+    return one.name != "ready" && one.name != "port";
+  });
   EXPECT_EQ(parsed.services[0].builtin, core::BuiltIn::Isolate);
   parsed.services[0].builtin = core::BuiltIn::Restart;  // the same, for nodes without a unit
   parsed.playbooks[0].steps[3].timeout = std::chrono::seconds(30);  // of wait.healthy
