@@ -64,7 +64,7 @@ allow: {haproxy: [${HAPROXY.socket}]${hasGateway ? `, gateway: ["${LISTEN}"]` : 
  */
 async function writeFiles(scene, options) {
   const srv = path.dirname(scene.write('srv/chat.yaml', specOf(options)));
-  scene.write('srv/level2.yaml', specOf(options, { hang_after: '2m' }));
+  scene.write('srv/changed.yaml', specOf(options, { hang_after: '2m' }));
   scene.write('srv/haproxy.cfg', haproxyConfig('/run', HAPROXY.port, nodesOf(options.nodes)).text.replace('bind 127.0.0.1', 'bind '));
   fs.renameSync(await packQuickly(path.join(scene.folder, 'old'), '1.0', options.oldBuild), `${srv}/old.deb`);
   fs.renameSync(await packQuickly(path.join(scene.folder, 'new'), '2.0'), `${srv}/new.deb`);
