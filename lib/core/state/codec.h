@@ -277,16 +277,14 @@ void fields(Archive& ar, CanaryHints& v) {
   since(ar, kGateFootprint, v.may_skip, v.users);
   since(ar, kGateDiagnosis, v.in_outage);
 }
+/// Watches are only in frames, and in an agent's file of level 4 or later (group/wire.h).
 template <typename Archive>
 void fields(Archive& ar, Watch& v) {
-  ar(v.service, v.node, v.address, v.model, v.access, v.revision, v.confirm_gap, v.probes, v.turn);
-  since(ar, kGateCanaryHints, v.hints);
-  since(ar, kGateHostReports, v.parts);
-  since(ar, kGateAgreement, v.agreement);
-  since(ar, kGateRequestJudge, v.version);
+  ar(v.service, v.node, v.address, v.model, v.access, v.revision, v.confirm_gap, v.probes, v.turn,
+     v.hints, v.parts, v.agreement, v.version);
   since(ar, kGateCauses, v.errors);
   since(ar, kGateTriggers, v.triggers);
-  since(ar, kGateDiscovery, v.follows_container);
+  ar(v.follows_container);
   since(ar, kGateActivity, v.hangs);
   since(ar, kGateSharedWork, v.elsewhere);
   since(ar, kGateParts, v.other_parts);
@@ -300,15 +298,8 @@ void fields(Archive& ar, Outlier& v) {
 template <typename Archive>
 void fields(Archive& ar, DirectorWatch& v) {
   ar(v.service, v.kind, v.options, v.servers, v.bad, v.late, v.outlier, v.closely, v.fresh,
-     v.compare);
-  since(ar, kGateProofOfHang, v.unfit, v.hang_after);
-  since(ar, kGateDivert, v.diverts, v.diverted);
-  since(ar, kGateAnyBalancer, v.drain_timeout);
-  since(ar, kGateRequestJudge, v.versions);
-  since(ar, kGateEndRequests, v.hung);
-  since(ar, kGateNoDeadEnd, v.given_up_after, v.restarts);
-  since(ar, kGateDiscovery, v.followed, v.compose);
-  since(ar, kGateGateway, v.gateway);
+     v.compare, v.unfit, v.hang_after, v.diverts, v.diverted, v.drain_timeout, v.versions, v.hung,
+     v.given_up_after, v.restarts, v.followed, v.compose, v.gateway);
   since(ar, kGateStopTable, v.paused);
   since(ar, kGateSharedWork, v.preparing, v.stuck, v.losses_elsewhere);
 }
