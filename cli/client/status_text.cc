@@ -185,7 +185,7 @@ void print_cluster(const ordered_json& status) {
   const ordered_json& cluster = status["cluster"];
   const bool alone = cluster["members"].size() == 1;
   const bool leads = !alone && !status.contains("own_view");
-  const ordered_json open = status.value("open_faults", status["open_incidents"]);
+  const ordered_json& open = status["open_faults"];
   line("");
   line(bold(cell(cluster["name"])) + ": " +
        (leads ? "leader " + cell(cluster["leader"]) + ", term " + cell(cluster["term"]) + ", "

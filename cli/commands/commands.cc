@@ -192,7 +192,7 @@ int check_status(const Common& common) {
       idle += " " + cell(service.value("/summary/headline"_json_pointer, service["name"])) + ";";
     if (service["verdict"] == "unknown") unknown += " " + cell(service["name"]);
   }
-  const ordered_json listed = status->value("open_faults", (*status)["open_incidents"]);
+  const ordered_json& listed = (*status)["open_faults"];
   const std::string open = cell(listed) + " open incident" + (listed == 1 ? "" : "s");
   if (!down.empty()) {
     std::printf("CRITICAL: down:%s; %s\n", down.c_str(), open.c_str());

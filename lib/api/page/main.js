@@ -3,7 +3,7 @@ import { token } from './api.js';
 import { draw, h } from './dom.js';
 import { incidentView, incidentsView, runView, runsView } from './history.js';
 import { Live } from './live.js';
-import { freshness, headline, isSingleHost, onlyEngine, openFaults, routeOf } from './model.js';
+import { freshness, headline, isSingleHost, onlyEngine, routeOf } from './model.js';
 import { nodeView, nodesView } from './nodes.js';
 import { overviewView } from './overview.js';
 import { empty, heading, mark, muted } from './parts.js';
@@ -66,7 +66,7 @@ function topBar({ fleet, group, fresh, user, locked, traffic }) {
   const tab = ([view, { name }]) =>
     h('a', { href: `#/${view}${engineOf(view) ? `/${engineOf(view)}` : ''}`, 'aria-current': view === route.view && 'page' },
       engineOf(view) ? 'Engine' : name,
-      view === 'incidents' && counter(openFaults(fleet), 'bad', ' open'),
+      view === 'incidents' && counter(fleet.open_faults, 'bad', ' open'),
       view === 'runs' && counter(fleet.awaiting.length, 'warn', ' waiting'));
   const offered = ([view, { unused }]) => view === route.view || !unused?.(fleet, traffic);
   const onclick = () => {

@@ -61,8 +61,6 @@ export function rowsOf(nodes, { view, id, query }) {
  * @param {{incidents: any[]}} fleet
  */
 export const listedIncidents = (fleet) => fleet.incidents.filter((one) => !one.part_of);
-/** @param {{open_faults?: number, open_incidents: number}} fleet */
-export const openFaults = (fleet) => fleet.open_faults ?? fleet.open_incidents;
 export const openIncidents = (fleet) => listedIncidents(fleet).filter((one) => !one.resolved_at);
 export const gravityOf = (incident) => (incident.node ? incident.verdict : incident.severity);
 
@@ -192,7 +190,7 @@ function stateOfNodes(fleet, nodes) {
   const sick = [say('down'), say('degraded')].filter(Boolean).join(', ');
   const tone = say('down') || fleet.critical.length > 0 ? 'bad' : 'warn';
   if (sick) return [tone, sick];
-  if (fleet.open_incidents > 0) return [tone, count(openFaults(fleet), 'open incident')];
+  if (fleet.open_incidents > 0) return [tone, count(fleet.open_faults, 'open incident')];
   if (nodes.length === 0) return ['idle', 'No services yet'];
   if (say('unknown')) return ['idle', say('unknown', 'without a current verdict')];
   if (say('out')) return ['busy', say('out', 'out of traffic')];

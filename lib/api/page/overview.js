@@ -4,7 +4,7 @@ import { summaryLines } from './engine.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
   NODE_STATES, headline, impact, isSingleHost, leadIncident, leadingCause, observing, onlyEngine,
-  listedIncidents, openFaults, openIncidents, rowsOf, stateOf, toneOf,
+  listedIncidents, openIncidents, rowsOf, stateOf, toneOf,
 } from './model.js';
 import { nodeTable, stateWords } from './nodes.js';
 import { incidentOrders, runOrders } from './orders.js';
@@ -40,7 +40,7 @@ function summary(app) {
       engine && summaryLines(engine.summary),
       h('p.muted', [!engine && impact(nodes), rescueLine(app)].filter(Boolean).join(' '))),
     h('div.figures', !engine && figure('nodes', 'Nodes serving', serving, nodes.length),
-      figure('incidents', 'Open incidents', openFaults(fleet)),
+      figure('incidents', 'Open incidents', fleet.open_faults),
       !isSingleHost(fleet) && figure('members', 'Members up', up, members.length)));
 }
 

@@ -12,7 +12,7 @@ const load = (name) => import(`../../../lib/api/page/${name}.js`);
 function fleetOf(first = {}, serving = 1) {
   const node = (name) => ({ name, verdict: 'healthy', gets_traffic: true });
   const nodes = [{ ...node('a'), ...first }, node('b')];
-  return { member: 'm1', open_incidents: 0, critical: [], incidents: [],
+  return { member: 'm1', open_incidents: 0, open_faults: 0, critical: [], incidents: [],
     cluster: { members: [] }, services: [{ name: 'chat', total: 2, serving, nodes }] };
 }
 
@@ -39,7 +39,7 @@ test('the headline says the worst thing, and is green only if all is well', asyn
   assert.equal(said(fleetOf({ stale: true })), 'idle: a is without a current verdict');
   assert.equal(said(fleetOf({ gets_traffic: false })), 'busy: a is out of traffic');
   assert.match(said(fleetOf({ gets_traffic: false, role: 'standby' })), /^good/);
-  assert.equal(said({ ...fleetOf(), open_incidents: 1, critical: ['x'] }), 'bad: 1 open incident');
+  assert.equal(said({ ...fleetOf(), open_incidents: 1, open_faults: 1, critical: ['x'] }), 'bad: 1 open incident');
   assert.equal(said({ ...fleetOf(), services: [] }), 'idle: No services yet');
 });
 
@@ -53,7 +53,7 @@ test('the headline of an only engine is its summary, and has no nodes', async ()
   const healthy = { condition: 'healthy', headline: 'chat is healthy' };
   assert.equal(said(healthy), 'good: chat is healthy');
   assert.equal(said({ condition: 'down', headline: 'chat is frozen' }), 'bad: chat is frozen');
-  assert.equal(said(healthy, { open_incidents: 1 }), 'warn: chat is healthy, but an incident is open');
+  assert.equal(said(healthy, { open_incidents: 1, open_faults: 1 }), 'warn: chat is healthy, but an incident is open');
 });
 
 test('a node that is down and still gets traffic is named first', async () => {
