@@ -197,7 +197,7 @@ std::unique_ptr<Runtime> Door::runtime_of(const std::string& unit,
     case core::UnitKind::Container:
       return container_runtime(loop_, files_, container_socket_, core::container_of(unit),
                                kept_events_);
-    case core::UnitKind::Command:
+    case core::UnitKind::ByCommand:
       return command_runtime(loop_, files_, processes_, unit, address.value_or(core::Address{}));
     case core::UnitKind::Up:
       return up_runtime(loop_, files_);

@@ -121,7 +121,7 @@ class UnitAction final : public Action {
                                               : (up || facts->restarting) &&
                                                     facts->age < ago + (io::Loop::now() - asked);
       // Such a command may still run, or its server may load behind a closed port.
-      if (!done && core::unit_kind(unit) == core::UnitKind::Command)
+      if (!done && core::unit_kind(unit) == core::UnitKind::ByCommand)
         return tell(core::Finding::CannotTell, "its `restart_command` may have run");
       tell(done ? core::Finding::WasDone : core::Finding::NotDone, facts->active);
     });

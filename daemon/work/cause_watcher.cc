@@ -254,7 +254,7 @@ core::Time CauseWatcher::good_response_at(const Node& node) const {
 
 bool CauseWatcher::has_log(const Node& node) const {
   const std::string& unit = node.part.unit;
-  return !unit.empty() && core::unit_kind(unit) != core::UnitKind::Command &&
+  return !unit.empty() && core::unit_kind(unit) != core::UnitKind::ByCommand &&
          !core::missing_entry(allow_, "units", unit);
 }
 

@@ -31,7 +31,7 @@ constexpr core::Duration kPassesFor = 5s, kPassesForWithCanary = 1min;
 /// A restart command's arguments stay out of the record.
 std::string stored_unit(const probes::PartProcesses& processes) {
   const std::string& unit = processes.unit();
-  return core::unit_kind(unit) == core::UnitKind::Command ? "command" : unit;
+  return core::unit_kind(unit) == core::UnitKind::ByCommand ? "command" : unit;
 }
 
 io::StartedContainer start_of(const io::Container& container) {

@@ -142,7 +142,7 @@ void TriggerWatcher::tick() {
 
 void TriggerWatcher::read_runtime(Node& node, const std::shared_ptr<Log>& log) {
   const std::string unit = logging_unit(node.watch);
-  if (core::unit_kind(unit) == core::UnitKind::Command ||
+  if (core::unit_kind(unit) == core::UnitKind::ByCommand ||
       core::missing_entry(allow_, "units", unit)) {
     log->problem =
         "`allow` has no unit or container for it. Add that, or give the trigger a `file`";

@@ -39,7 +39,7 @@ struct NodeProcesses::Registry {
 std::shared_ptr<NodeProcesses> NodeProcesses::of(HostContext& host, const Target& target) {
   const auto registry = host.shared<Registry>();
   std::pair key(target.node, local_units(host, target));
-  if (!key.second.empty() && core::unit_kind(key.second.front()) == core::UnitKind::Command)
+  if (!key.second.empty() && core::unit_kind(key.second.front()) == core::UnitKind::ByCommand)
     key.second.push_back(to_string(target.address));  // its processes are found by that
   if (auto known = registry->nodes[key].lock()) return known;
   std::erase_if(registry->nodes, [](const auto& entry) { return entry.second.expired(); });

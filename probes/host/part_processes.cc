@@ -58,7 +58,7 @@ ExitCause exit_cause(const io::Container& container) {
 /// systemd and a container runtime may have other PIDs than fettled.
 bool is_in_own_namespace(const PartProcesses::Main& main, core::UnitKind kind) {
   if (kind == core::UnitKind::Container) return io::is_in_container(main.pid, main.group);
-  return kind == core::UnitKind::Up || kind == core::UnitKind::Command ||
+  return kind == core::UnitKind::Up || kind == core::UnitKind::ByCommand ||
          io::is_in_unit(main.pid, main.group);
 }
 

@@ -131,7 +131,7 @@ TEST(ProcessGroup, MappedWeightsAreNoAnonymousMemory) {
       "import mmap, tempfile\nfile = tempfile.TemporaryFile()\nfile.truncate(1 << 26)\n"
       "weights = mmap.mmap(file.fileno(), 0)\nweights.find(b'x')\nstep()");
   ASSERT_TRUE(script.at_step());
-  const GroupUsage usage = ProcessGroup(script.pid(), "", core::UnitKind::Command).read(false);
+  const GroupUsage usage = ProcessGroup(script.pid(), "", core::UnitKind::ByCommand).read(false);
   EXPECT_GT(usage.mapped_bytes, 60U << 20U);
   EXPECT_LT(usage.memory_bytes - usage.mapped_bytes, 30U << 20U);
 }

@@ -274,17 +274,11 @@ class EngineStory {
   std::vector<std::string> due_alerts;  // by key, as the leader was asked to have them sent
 };
 
-/// An expected sentence, as the stories' level words it (kGateVocabulary).
+/// A verdict's expected reason, as the stories' level words it (kGateVocabulary).
 inline std::string in_level_words(std::string text) {
-  const std::string outage = " does not serve: ";
-  if (EngineStory::level < kGatePlainAlerts && text.contains(outage))
-    text.replace(text.find(outage), outage.size(), " is down: ");
   if (EngineStory::level >= kGateVocabulary) return text;
-  const std::pair<std::string, std::string> words[] = {
-      {"responds to", "answers"},    {"respond", "answer"},
-      {"response", "answer"},        {"nodes", "servers"},
-      {"load balancer", "director"}, {"an operator took", "a person took"},
-      {"reported by", "witness:"},   {"observers", "witnesses"}};
+  const std::pair<std::string, std::string> words[] = {{"reported by", "witness:"},
+                                                       {"observers", "witnesses"}};
   for (const auto& [now, before] : words) {
     while (text.contains(now)) text.replace(text.find(now), now.size(), before);
   }

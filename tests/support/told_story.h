@@ -153,27 +153,14 @@ inline bool says(const ToldStory::Message& message, const std::string& words) {
   return message.alert.text.find(words) != std::string::npos;
 }
 
-/// Released levels keep their alerts, and the stories are told at every level.
-inline std::string by_level(const std::string& as_released, const std::string& later) {
-  return EngineStory::level < kGateShortAlerts ? as_released : later;
-}
-
-/// The same for a sentence that was reworded once more.
-inline std::string by_level(const std::string& first, const std::string& shortened,
-                            const std::string& plain) {
-  return EngineStory::level < kGatePlainAlerts ? by_level(first, shortened) : plain;
-}
-
 /// The beginning of an alert about one of three nodes.
 inline std::string with_two_serving(const std::string& fault) {
-  return by_level("", "", "2 of 3 chat nodes still serve. ") + fault;
+  return "2 of 3 chat nodes still serve. " + fault;
 }
 
 /// The message has the node's next act as it is now, and does not tell the operator to relax.
-/// Released levels have advice of their own instead.
 inline bool leaves_to_operator(const ToldStory& story, const ToldStory::Message& message,
-                               const std::string& node, const std::string& as_released) {
-  if (EngineStory::level < kGateShortAlerts) return says(message, as_released);
+                               const std::string& node) {
   const std::string next = next_act(story.engine.state(), node).text;
   return !next.empty() && says(message, next) && !says(message, "Nothing to do");
 }

@@ -19,7 +19,7 @@ std::string seconds_text(Duration length) {
 }
 
 std::string runtime_of(const std::string& unit) {
-  if (unit_kind(unit) == UnitKind::Up || unit_kind(unit) == UnitKind::Command) return "Fettle";
+  if (unit_kind(unit) == UnitKind::Up || unit_kind(unit) == UnitKind::ByCommand) return "Fettle";
   return is_container(unit) ? "the container runtime" : "systemd";
 }
 

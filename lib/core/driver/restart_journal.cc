@@ -130,8 +130,8 @@ bool RestartJournal::covers(const Task& restart, Time now, Duration led_for,
   if (flag_option(restart.input, "by_person") || !restart.input.contains("fault_age")) return false;
   if (entry.acting) return true;
   // fettled may have ended between the journal and the restart.
-  const bool same_process =
-      node.life != 0 && node.life == entry.replaces && unit_kind(found->first) != UnitKind::Command;
+  const bool same_process = node.life != 0 && node.life == entry.replaces &&
+                            unit_kind(found->first) != UnitKind::ByCommand;
   if (node.exited || same_process || flag_option(restart.input, "start_hangs")) return false;
   return now < entry.starts_until || (led_for < kVerdictLags && !node.fails);
 }

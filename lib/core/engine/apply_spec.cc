@@ -34,7 +34,6 @@
 #include "core/repair/traffic.h"
 #include "core/state/codec.h"
 #include "core/state/ring.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -424,9 +423,8 @@ std::string left_out(const State& state, const Spec& next) {
   for (const auto& [name, node] : state.nodes) {
     const bool stays = named.contains(name) || heir_of(state, name, next) != nullptr;
     if (stays || !kept_out_by_person(node)) continue;
-    text += ". " + name +
-            reworded(state, " stays out of traffic at its director, where a person took it out",
-                     " stays out of traffic at its load balancer, where an operator took it out");
+    text +=
+        ". " + name + " stays out of traffic at its load balancer, where an operator took it out";
   }
   return text;
 }

@@ -20,7 +20,6 @@
 #include "core/repair/next/without_leader.h"
 #include "core/repair/spec_files.h"
 #include "core/state/skipped.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -94,7 +93,7 @@ void record_own_restarts(Applying& ap, const MemberFacts& facts) {
                  .receiver = ap.state.spec.route.receiver,
                  .severity = Severity::Info,
                  .incidents = {id},
-                 .text = notice_text(ap.state, text)});
+                 .text = notice_text(text)});
   }
 }
 
@@ -128,20 +127,16 @@ void remove_member(Applying& ap, const std::string& name) {
   ap.state.directors.erase(name);
   ap.happened({.kind = "member.removed",
                .value = name,
-               .reason = "member " + name +
-                         reworded(ap.state, " was removed from the group",
-                                  " was removed from the cluster")});
+               .reason = "member " + name + " was removed from the cluster"});
 }
 
 void add_member(Applying& ap, const std::string& name) {
   MemberFacts facts;
   facts.name = name;
   ap.state.members.emplace(name, std::move(facts));
-  ap.happened(
-      {.kind = "member.added",
-       .value = name,
-       .reason = "member " + name +
-                 reworded(ap.state, " was added to the group", " was added to the cluster")});
+  ap.happened({.kind = "member.added",
+               .value = name,
+               .reason = "member " + name + " was added to the cluster"});
 }
 
 /// The host keeps its nodes and its load balancer. Its log is new, and so is its incarnation.
@@ -183,8 +178,7 @@ ClientAnswer remove_agent(Applying& ap, const command::RemoveAgent& command) {
   if (found == ap.state.members.end() || found->second.role != MemberRole::Agent) {
     return {.ok = false,
             .code = Code::NotFound,
-            .text = command.name + reworded(ap.state, " is not an agent of this group",
-                                            " is not an agent of this cluster")};
+            .text = command.name + " is not an agent of this cluster"};
   }
   remove_member(ap, command.name);
   members_changed(ap);
@@ -209,8 +203,7 @@ void update_members(Applying& ap, const command::UpdateMembers& command) {
   for (const std::string& name : said) {
     ap.happened({.kind = "member.changed",
                  .value = name,
-                 .reason = name + reworded(ap.state, " said who it is",
-                                           " reported its version and settings")});
+                 .reason = name + " reported its version and settings"});
   }
   tell_liveness(ap, news);
   if (!news.lost.empty()) recount_hashes(ap);

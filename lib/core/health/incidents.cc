@@ -27,7 +27,6 @@
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -387,12 +386,11 @@ void resolve_if_over(Applying& ap, const std::string& name) {
     if (concerns(run, name)) return;
   }
   const Incident& incident = ap.state.incidents.at(*node.incident);
-  const std::string why =
-      !incident.isolated_at            ? name + " is healthy again"
-      : node.admin == Admin::InService ? name + " is healthy and in service again"
-      : stands_by
-          ? name + " is healthy again, and stands by"
-          : name + " is healthy; kept out by " + worded(ap.state, "a person", "an operator");
+  const std::string why = !incident.isolated_at ? name + " is healthy again"
+                          : node.admin == Admin::InService
+                              ? name + " is healthy and in service again"
+                          : stands_by ? name + " is healthy again, and stands by"
+                                      : name + " is healthy; kept out by an operator";
   resolve(ap, node, why, calm_of(ap.state, incident, node));
 }
 
@@ -461,8 +459,8 @@ void update_outage(Applying& ap, const std::string& service) {
       Incident& begun =
           begin_outage(ap, service,
                        serving.down > 0 || !planned.empty()
-                           ? responding_in_words(ap.state, serving, false) + planned
-                           : share_in_words(ap.state, serving, "gets traffic", "gets no traffic"));
+                           ? responding_in_words(serving, false) + planned
+                           : share_in_words(serving, "gets traffic", "gets no traffic"));
       if (begun.planned) date_from_owners_gap(ap.state, begun);
     } else {
       Incident& begun = begin_outage(ap, service, reported);
@@ -478,13 +476,12 @@ void update_outage(Applying& ap, const std::string& service) {
                               "failure, 5 minutes ago";
       return end_incident(ap, *outage, why, kCalm, ago);
     }
-    return end_incident(ap, *outage,
-                        service + reworded(ap.state, " answers again", " responds again"), kCalm);
+    return end_incident(ap, *outage, service + " responds again", kCalm);
   }
   const Verdict now = nobody ? Verdict::Down : Verdict::Degraded;
   if (!nobody && now != outage->verdict) keep_earlier_fault(ap.state, *outage);
   outage->reason =
-      nobody && !none_serves ? reported : responding_in_words(ap.state, serving, !nobody) + planned;
+      nobody && !none_serves ? reported : responding_in_words(serving, !nobody) + planned;
   if (now == outage->verdict) return;
   if (ap.state.level >= kGateShortAlerts) outage->reason_since = ap.state.wall;
   if (nobody && ap.state.now - outage->since >= kCalm) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/health/serving.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -60,8 +59,7 @@ void update_panic(Applying& ap, const std::string& service) {
     panic.on = panic.careful = true;
     // Some that failed may only stand by meanwhile.
     panic.reason = std::to_string(recent) + " of " + std::to_string(std::max(recent, active)) +
-                   " nodes of " + service + " failed within " + to_string(kPanicWindow) +
-                   worded(ap.state, ": look at what they share", "");
+                   " nodes of " + service + " failed within " + to_string(kPanicWindow);
     ap.happened(
         {.kind = "panic.began", .service = service, .value = "panic", .reason = panic.reason});
   } else if (panic.on && ap.state.now >= panic.newest + kPanicCalm) {
@@ -94,10 +92,8 @@ std::optional<Hold> one_repair_hold(const State& state, const std::string& name)
     const bool here = node != state.nodes.end() && node->second.service == service;
     if (run.service != service && !here) continue;
     if (run.deliberate || is_builtin(run.origin)) continue;
-    return Hold{
-        Rule::OneAtATime,
-        run.node + " is being repaired, and after " + panic->second.reason +
-            worded(state, " only one node at a time is", ", Fettle repairs one node at a time")};
+    return Hold{Rule::OneAtATime, run.node + " is being repaired, and after " +
+                                      panic->second.reason + ", Fettle repairs one node at a time"};
   }
   return std::nullopt;
 }

@@ -8,7 +8,6 @@
 #include "core/state/in_place.h"
 #include "core/state/maintained_hosts.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -126,8 +125,8 @@ ClientAnswer silence(Applying& ap, const command::Silence& command) {
   const std::string until = to_string(quiet.wall_until);
   ap.state.silences.insert_or_assign(*name, quiet);
   touch_all(ap);
-  return {.text = reworded(ap.state, "nobody is paged for ", "nobody is alerted for ") + *name +
-                  " until " + until + ". To end that: fettle silence remove " + *name};
+  return {.text = "nobody is alerted for " + *name + " until " + until +
+                  ". To end that: fettle silence remove " + *name};
 }
 
 ClientAnswer end_silence(Applying& ap, const command::EndSilence& command) {

@@ -4,7 +4,6 @@
 
 #include "core/health/liveness.h"
 #include "core/health/verdicts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -90,19 +89,16 @@ Serving serving_of(const State& state, const std::string& service) {
   return found;
 }
 
-std::string share_in_words(const State& state, const Serving& serving, const std::string& does,
+std::string share_in_words(const Serving& serving, const std::string& does,
                            const std::string& does_not) {
-  const std::string noun = reworded(state, "server", "node");
-  if (serving.active == 1)
-    return "its only " + noun + " " + (serving.serving == 0 ? does_not : does);
+  if (serving.active == 1) return "its only node " + (serving.serving == 0 ? does_not : does);
   const std::string number = serving.serving == 0 ? "none" : std::to_string(serving.serving);
-  return number + " of " + std::to_string(serving.active) + " " + noun + "s " + does;
+  return number + " of " + std::to_string(serving.active) + " nodes " + does;
 }
 
-std::string responding_in_words(const State& state, const Serving& serving, bool again) {
-  const std::string verb = reworded(state, "answer", "respond");
-  const char* ending = serving.serving > 1 ? worded(state, "s again", " again") : "s again";
-  return share_in_words(state, serving, verb + (again ? ending : "s"), "does not " + verb);
+std::string responding_in_words(const Serving& serving, bool again) {
+  const char* recovered = serving.serving > 1 ? "respond again" : "responds again";
+  return share_in_words(serving, again ? recovered : "responds", "does not respond");
 }
 
 }  // namespace fettle::core

@@ -36,9 +36,9 @@ Serving serving_of(const State& state, const std::string& service);
 bool somebody_serves(const State& state, const std::string& service);
 
 /// `none of 3 nodes responds`.
-std::string share_in_words(const State& state, const Serving& serving, const std::string& does,
+std::string share_in_words(const Serving& serving, const std::string& does,
                            const std::string& does_not);
 /// How many nodes respond, or respond `again`.
-std::string responding_in_words(const State& state, const Serving& serving, bool again);
+std::string responding_in_words(const Serving& serving, bool again);
 
 }  // namespace fettle::core

@@ -3,7 +3,6 @@
 #include <array>
 
 #include "core/health/incidents.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -84,15 +83,15 @@ std::string words_of(const State& state, const Concern& about) {
 void update_blind(Applying& ap, const std::string& name) {
   const NodeState& node = ap.state.nodes.at(name);
   if (node.blind_since.ns == 0) {
-    return close_trouble(
-        ap, about_blind(name),
-        "the probes of " + name + worded(ap.state, " can look again", " work again"));
+    return close_trouble(ap, about_blind(name), "the probes of " + name + " work again");
   }
   if (ap.state.now - node.blind_since < kBlindAfter) return;
   if (ap.state.troubles.contains(about_blind(name))) return;
-  open_trouble(ap, about_blind(name),
-               "probes of " + name + worded(ap.state, " cannot look at it", " cannot check it") +
-                   ", so its verdict may be out of date. Which, and why: fettle nodes " + name);
+  open_trouble(
+      ap, about_blind(name),
+      "probes of " + name +
+          " cannot check it, so its verdict may be out of date. Which, and why: fettle nodes " +
+          name);
   // It has stood for longer than a warning waits.
   ap.state.incidents.at(ap.state.troubles.at(about_blind(name))).since = node.blind_since;
 }
@@ -110,8 +109,7 @@ void ask_who_isolated(Applying& ap, const std::string& node) {
 }
 
 void close_who_isolated(Applying& ap, const std::string& node) {
-  close_trouble(ap, about_isolation(node),
-                worded(ap.state, "a person", "an operator") + (" has decided on " + node));
+  close_trouble(ap, about_isolation(node), "an operator has decided on " + node);
 }
 
 }  // namespace fettle::core

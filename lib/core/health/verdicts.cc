@@ -19,10 +19,15 @@
 #include "core/health/standing.h"
 #include "core/health/starts.h"
 #include "core/health/votes.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
+
+/// A playbook's condition can match a verdict's reason, so a stored log replays only with the words
+/// of its level.
+const char* by_vocabulary(const State& state, const char* before, const char* since_gate) {
+  return state.level < kGateVocabulary ? before : since_gate;
+}
 
 /// `2 of 3 observers`, `reported by gpu1`.
 std::string who_says(const State& state, const NodeState& node, std::size_t votes) {
@@ -30,14 +35,15 @@ std::string who_says(const State& state, const NodeState& node, std::size_t vote
   const std::vector<std::string> voters = voters_on(node, question);
   const bool on_site = is_on_site(question.from);
   const std::string some = std::to_string(votes) + " of " + std::to_string(voters.size());
-  if (voters.size() == 1 && on_site) return reported_by(state, voters.front());
+  const std::string reported_by = by_vocabulary(state, "witness: ", "reported by ");
+  if (voters.size() == 1 && on_site) return reported_by + voters.front();
   for (const std::string& host : voters) {
     const ClassOpinion* said =
         question.from == From::Host ? said_by(node, host, question) : nullptr;
-    if (said != nullptr && is_bad(said->grade)) return reported_by(state, host);
+    if (said != nullptr && is_bad(said->grade)) return reported_by + host;
   }
   if (voters.size() == 1) return "seen from " + voters.front() + " only";
-  return some + (on_site ? reworded(state, " witnesses", " observers") : " observers");
+  return some + (on_site ? by_vocabulary(state, " witnesses", " observers") : " observers");
 }
 
 /// Only its own host reaches it, and that is lost.
@@ -60,7 +66,7 @@ std::string reason_of(const Applying& ap, const std::string& name, const NodeSta
       return "it hangs: users' requests get no response";
     }
     return std::string("stalled: users' requests ") +
-           reworded(ap.state, "stand still", "make no progress") +
+           by_vocabulary(ap.state, "stand still", "make no progress") +
            " there; it hangs, or writes a long response";
   }
   if (is_convicted(node)) {

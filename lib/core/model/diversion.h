@@ -27,11 +27,10 @@ constexpr std::string_view to_string(DivertCause cause) {
   constexpr std::array<std::string_view, 5> kWords{"none", "failures", "waiting", "slow", "canary"};
   return kWords.at(static_cast<std::size_t>(cause));
 }
-constexpr std::string_view in_plain_words(DivertCause cause, std::uint32_t level = kEngineLevel) {
-  if (cause == DivertCause::Waiting && level >= kGateVocabulary) return "requests stall there";
+constexpr std::string_view in_plain_words(DivertCause cause) {
   constexpr std::array<std::string_view, 5> kWords{
       "nothing is suspected", "requests fail there, and its peers serve them",
-      "requests stand still there", "its responses take far longer than usual",
+      "requests stall there", "its responses take far longer than usual",
       "its canary got an error or a wrong response"};
   return kWords.at(static_cast<std::size_t>(cause));
 }

@@ -18,7 +18,7 @@ std::string why_not_fault(const AllowList& allow, Fault fault, const std::string
   if (!needs_unit(fault)) {
     return allows(allow, "nftables", "") ? "" : "its allow-list has no `nftables: true`";
   }
-  const bool unmanaged = unit_kind(unit) == UnitKind::Command || unit_kind(unit) == UnitKind::Up;
+  const bool unmanaged = unit_kind(unit) == UnitKind::ByCommand || unit_kind(unit) == UnitKind::Up;
   if (unmanaged) return "a drill needs a systemd unit or a container";
   if (!is_valid_unit(unit)) return "the node has no `unit`";
   const auto missing = missing_entry(allow, "units", unit);

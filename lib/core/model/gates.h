@@ -26,8 +26,8 @@ inline constexpr std::uint32_t kGateProofOfHang = 2;
 inline constexpr std::uint32_t kGateCanaryHints = 2;
 /// Opinions carry findings, and verdicts use them (model/findings.h).
 inline constexpr std::uint32_t kGateFindings = 2;
-/// The state's hash leaves out the fields that `prose()` marks, and no rule depends on their words.
-/// So a sentence can be reworded without a new level.
+/// No rule depends on the words of the fields that `prose()` marks, so a sentence can be reworded
+/// without a new level. Voters compare the hashes of their states from this level on.
 inline constexpr std::uint32_t kGateFreeWording = 2;
 /// Nodes are diverted on a suspicion, and users' requests alone can make a node down
 /// (repair/diversions.h).
@@ -91,7 +91,7 @@ inline constexpr std::uint32_t kGateQuietChanges = 4;
 inline constexpr std::uint32_t kGateGatewayDowntime = 4;
 /// Opinions and suspicions carry the figures behind them (model/evidence/measurement.h).
 inline constexpr std::uint32_t kGateMeasurements = 4;
-/// Reasons and alerts say "node", "respond", "cluster" and "operator" (state/wording.h).
+/// A verdict's reason, which playbooks can match, says "respond" (health/verdicts.cc).
 inline constexpr std::uint32_t kGateVocabulary = 4;
 
 // Level 5: release 0.5.0, at commit b09fa649.
@@ -189,7 +189,7 @@ inline constexpr std::uint32_t kGateOrdinaryStarts = 7;
 inline constexpr std::uint32_t kGateHostMaintenance = 7;
 /// A diagnosis precedes the first alert of a fault or an outage (health/diagnoses.h).
 inline constexpr std::uint32_t kGateDiagnosis = 7;
-/// An alert begins with what users experience (paging/page_text.h).
+/// An alert has a title, and the forecast of a restart allows for the observers' vote.
 inline constexpr std::uint32_t kGatePlainAlerts = 7;
 
 // Level 8: not released yet.

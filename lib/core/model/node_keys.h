@@ -31,7 +31,7 @@ void describe_unit(Visitor& v, std::string& field) {
 template <typename Visitor>
 void describe_restart(Visitor& v, std::string& field) {
   RestartCommand command = restart_command_of(field);
-  if (unit_kind(field) == UnitKind::Command) field.clear();
+  if (unit_kind(field) == UnitKind::ByCommand) field.clear();
   describe_unit(v, field);
   v.key({.name = "restart_command",
          .type = OptionType::Argv,

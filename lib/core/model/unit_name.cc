@@ -11,7 +11,7 @@ constexpr std::string_view kCommandPrefix = "command/";
 
 UnitKind unit_kind(std::string_view unit) {
   if (is_container(unit)) return UnitKind::Container;
-  if (unit.starts_with(kCommandPrefix)) return UnitKind::Command;
+  if (unit.starts_with(kCommandPrefix)) return UnitKind::ByCommand;
   if (unit == kUpUnit) return UnitKind::Up;
   return unit.contains('/') ? UnitKind::User : UnitKind::System;
 }
@@ -58,7 +58,7 @@ std::string unit_of_command(const RestartCommand& command) {
 
 RestartCommand restart_command_of(std::string_view unit) {
   RestartCommand command;
-  if (unit_kind(unit) != UnitKind::Command) return command;
+  if (unit_kind(unit) != UnitKind::ByCommand) return command;
   bool escaped = false;
   for (const char c : unit.substr(kCommandPrefix.size())) {
     if (escaped || (c != ' ' && c != '\\')) {
@@ -75,7 +75,7 @@ std::string unit_in_words(const std::string& unit) {
   switch (unit_kind(unit)) {
     case UnitKind::Container:
       return "container " + container_of(unit);
-    case UnitKind::Command:
+    case UnitKind::ByCommand:
       return "the server of its `restart_command`";
     case UnitKind::Up:
       return "the command of `fettle up`";

@@ -18,7 +18,7 @@
 
 namespace fettle::core {
 
-enum class UnitKind : std::uint8_t { System, User, Container, Command, Up };
+enum class UnitKind : std::uint8_t { System, User, Container, ByCommand, Up };
 /// It does not check that `unit` is valid.
 UnitKind unit_kind(std::string_view unit);
 

@@ -62,10 +62,8 @@ void tell_if_bridged(Applying& ap, IncidentId outage) {
     const std::string& reason = is_death(crash.cause) || crash.earlier_faults.empty()
                                     ? crash.reason
                                     : crash.earlier_faults.back().reason;
-    const bool is_plain = state.level >= kGatePlainAlerts;
-    std::string crashed =
-        is_plain && only_node_of(state, over.service) != nullptr ? over.service : name;
-    crashed.append(" crashed: ").append(is_plain ? without_observers(reason) : reason);
+    std::string crashed = only_node_of(state, over.service) != nullptr ? over.service : name;
+    crashed.append(" crashed: ").append(without_observers(reason));
     notice.text =
         fit_alert(
             {{Needed, as_sentence(crashed)},

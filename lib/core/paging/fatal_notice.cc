@@ -39,8 +39,7 @@ void warn_of_fatal_requests(Applying& ap, const command::ReportDirectors& report
           timeline, [](const auto& entry) { return entry.what == "requests.refused"; });
       if (first == timeline.end() || first->index != ap.index) continue;
       // This warning may precede the alert about the crash.
-      const std::string cause =
-          state.level < kGateDiagnosis ? "" : cause_text(state, state.incidents.at(*id));
+      const std::string cause = cause_text(state, state.incidents.at(*id));
       tell_route(ap, name + "-fatal-request", warning_text(service, death.fatal, cause, *id));
     }
   }

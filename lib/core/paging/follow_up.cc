@@ -17,7 +17,6 @@
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
 #include "core/state/time_words.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -111,7 +110,6 @@ void note_calls(State& state, const Page& page) {
 
 /// The page is named after its first incident, which may be resolved and then takes no `ack`.
 IncidentId to_acknowledge(const State& state, IncidentId page) {
-  if (state.level < kGateShortAlerts) return page;
   const std::set<IncidentId>& ids = state.pages.at(page);
   const auto open =
       std::ranges::find_if(ids, [&](IncidentId id) { return !state.incidents.at(id).resolved_at; });
@@ -214,8 +212,7 @@ ClientAnswer acknowledge(Applying& ap, const command::Acknowledge& command) {
     ap.touched.insert(incident.service);
   }
   return {.text = "incident " + std::to_string(open->value) +
-                  reworded(ap.state, " is yours: nobody is paged for it again unless it gets worse",
-                           " is yours: nobody is alerted for it again unless it gets worse")};
+                  " is yours: nobody is alerted for it again unless it gets worse"};
 }
 
 ClientAnswer resolve(Applying& ap, const command::Resolve& command) {
@@ -225,8 +222,7 @@ ClientAnswer resolve(Applying& ap, const command::Resolve& command) {
   const std::string why = "closed by " + who_said(command.by, command.reason);
   if (!incident.node.empty()) return resolve_of_node(ap, incident, why);
   if (incident.service == kOwnService) return resolve_of_own(ap, *open, why);
-  const char* is = worded(ap.state, " is not well: ", " still has a fault: ");
-  return closes_itself(*open, incident.service + is + incident.reason);
+  return closes_itself(*open, incident.service + " still has a fault: " + incident.reason);
 }
 
 /// Restarts that go on in vain are told once. Other updates come at growing intervals.

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "core/paging/outbox.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 
@@ -14,9 +13,7 @@ void beat(Applying& ap) {
   Alert alert{.receiver = state.spec.deadman.receiver, .severity = Severity::Info};
   alert.purpose = Purpose::Heartbeat;
   alert.key = state.cluster + "/heartbeat/firing/" + message_number(state, ap.index.value);
-  alert.text = "Fettle watches " + state.cluster +
-               worded(state, ". Raise the alarm when you hear nothing for ",
-                      ". Raise an alert if no heartbeat comes for ") +
+  alert.text = "Fettle watches " + state.cluster + ". Raise an alert if no heartbeat comes for " +
                to_string(3 * state.spec.deadman.interval);
   queue_alert(ap, std::move(alert));
 }

@@ -60,7 +60,7 @@ std::string cause_of(const State& state, const NodeState& node) {
   if (node.cause == Outcome::Asleep) return "its engine sleeps";
   const bool whole = is_death(node.cause) || node.cause == Outcome::Timeout;
   const std::string probe = failed_probe(node);
-  return (whole ? "" : "it ") + std::string(in_plain_words(node.cause, state.level)) +
+  return (whole ? "" : "it ") + std::string(in_plain_words(node.cause)) +
          (probe.empty() ? "" : " (probe `" + probe + "`)");
 }
 
@@ -153,7 +153,7 @@ std::string state_sentence(const State& state, const Incident& incident, const N
 
 /// `fettle logs` can read it.
 bool has_log(const NodeSpec& spec) {
-  return !spec.unit.empty() && unit_kind(spec.unit) != UnitKind::Command;
+  return !spec.unit.empty() && unit_kind(spec.unit) != UnitKind::ByCommand;
 }
 
 /// The name that an operator needs for a repair by hand.

@@ -211,7 +211,7 @@ void tell_route(Applying& ap, const std::string& about, std::string text) {
   if (receiver.empty()) return;
   Alert notice{.receiver = receiver, .severity = Severity::Warning};
   notice.key = ap.state.cluster + "/" + about + "/" + message_number(ap.state, ap.index.value);
-  notice.text = notice_text(ap.state, std::move(text));
+  notice.text = notice_text(std::move(text));
   queue_alert(ap, std::move(notice));
 }
 

@@ -16,8 +16,6 @@
 #include "core/paging/alert_task.h"
 #include "core/paging/cause_text.h"
 #include "core/paging/node_text.h"
-#include "core/paging/released/released_text.h"
-#include "core/paging/released/short_text.h"
 #include "core/paging/run_notices.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
@@ -310,10 +308,6 @@ void defer_advice(Parts& parts) {
 AlertText firing_text(const State& state, const std::set<IncidentId>& page,
                       const std::string& preface) {
   using namespace page_text;
-  if (state.level < kGateShortAlerts) {
-    return {.text = preface + (preface.empty() ? "" : " ") + released::firing_text(state, page)};
-  }
-  if (state.level < kGatePlainAlerts) return released::short_firing_text(state, page, preface);
   const AlertSubject subject = subject_of(state, page);
   Parts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
   append(parts, headline_parts(state, subject));
@@ -339,8 +333,6 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
 
 AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Time fired) {
   using namespace page_text;
-  if (state.level < kGateShortAlerts) return {.text = released::resolved_text(state, page)};
-  if (state.level < kGatePlainAlerts) return released::short_resolved_text(state, page, fired);
   const std::vector<const Incident*> ended = ended_since(state, page, fired);
   const Incident& first = *ended.front();
   const std::vector<const Incident*> nodes = nodes_behind(state, first, ended);
@@ -368,7 +360,6 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
 
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes) {
   using namespace page_text;
-  if (state.level < kGateShortAlerts) return released::reminder_text(state, nodes);
   const std::string& first = nodes.front();
   const std::vector<std::string> others(nodes.begin() + 1, nodes.end());
   const std::string since = clock_time(state.nodes.at(first).admin_since, state.wall);
@@ -391,8 +382,7 @@ std::string reminder_text(const State& state, const std::vector<std::string>& no
       .text;
 }
 
-std::string notice_text(const State& state, std::string text) {
-  if (state.level < kGateShortAlerts) return text;
+std::string notice_text(std::string text) {
   return fit_alert({{AlertPart::Rank::Needed, std::move(text)}}).text;
 }
 

@@ -1,6 +1,5 @@
 // The text of an alert, for an operator who was asleep a minute ago: what users suffer, one cause,
-// what happens next, and the log. It describes one node and names the others. Levels 1 and 2
-// keep their wording (released/released_text.h). Pure.
+// what happens next, and the log. It describes one node and names the others. Pure.
 #pragma once
 
 #include <set>
@@ -23,6 +22,6 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
 std::string reminder_text(const State& state, const std::vector<std::string>& nodes);
 
 /// A message of Fettle's own that belongs to no alert, within the size of one.
-std::string notice_text(const State& state, std::string text);
+std::string notice_text(std::string text);
 
 }  // namespace fettle::core

@@ -84,7 +84,7 @@ void tell_of_failure(Applying& ap, const Run& run) {
     notice.text = run.node + " may STILL GET TRAFFIC. To take it out: fettle isolate " + run.node +
                   ". The " + notice.text;
   }
-  notice.text = notice_text(ap.state, std::move(notice.text));
+  notice.text = notice_text(std::move(notice.text));
   queue_alert(ap, std::move(notice));
 }
 
@@ -97,8 +97,8 @@ void request_approval(Applying& ap, const Run& run) {
   const std::string number = std::to_string(run.id.value);
   Alert notice = notice_of(run, receiver, Severity::Warning);
   notice.key = state.cluster + "/run-" + number + "/approval/" + message_number(state, 1);
-  notice.text = notice_text(state, "The playbook `" + run.playbook + "` needs your approval for " +
-                                       run.node + ": `fettle approve " + number + "`.");
+  notice.text = notice_text("The playbook `" + run.playbook + "` needs your approval for " +
+                            run.node + ": `fettle approve " + number + "`.");
   queue_alert(ap, std::move(notice));
 }
 

@@ -17,7 +17,6 @@
 #include "core/repair/own_playbooks.h"
 #include "core/repair/runs.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -144,8 +143,6 @@ void take_begin(Applying& ap, Drill& drill) {
 std::string left_alone(const State& state, const Drill& drill) {
   if (drill.spec.fault == Fault::Kill) {
     const std::string& unit = spec_of(state, drill.node)->unit;
-    // Level 1 hashes this sentence, so it keeps its words there.
-    if (state.level < kGateFreeWording) return ". To start it there: systemctl start " + unit;
     return ". Start " + unit_in_words(unit) + " there by hand";
   }
   return ". Its host ends the fault by itself, " + to_string(drill.spec.lasts + kFaultGrace) +
@@ -174,9 +171,7 @@ void take_end(Applying& ap, Drill& drill) {
   const bool well = is_well_again(ap.state, drill.node);
   if (!well && ap.state.now < drill.until) return;
   drill.missed = what_was_missed(drill);
-  if (!well)
-    drill.missed.push_back(drill.node + worded(ap.state, " is not well", " is not healthy") +
-                           " though the fault has ended");
+  if (!well) drill.missed.push_back(drill.node + " is not healthy though the fault has ended");
   finish(ap, drill, drill.missed.empty() ? DrillState::Passed : DrillState::Failed);
 }
 

@@ -16,7 +16,6 @@
 #include "core/repair/start_obstacles.h"
 #include "core/repair/stops/may_stop.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -151,7 +150,7 @@ std::string why_no_drill(const State& state, const DrillSpec& drill, const std::
   }
   if (std::string why = not_well(state, service); !why.empty()) return why;
   if (const std::string host = blind_director(state, service); !host.empty()) {
-    return "the " + balancer_word(state) + " on " + host + " cannot be asked";
+    return "the load balancer on " + host + " cannot be asked";
   }
   const auto active = std::ranges::count_if(service.nodes, [&](const NodeSpec& spec) {
     return is_active(spec, state.nodes.at(spec.name));
@@ -169,7 +168,7 @@ std::string touched_rail(const State& state, const Drill& drill) {
     return drill.spec.service + " is in observe mode now";
   }
   if (kept_out_by_person(state.nodes.at(drill.node)))
-    return reworded(state, "a person took ", "an operator took ") + drill.node + " out";
+    return "an operator took " + drill.node + " out";
   for (const Run& run : open_runs(state)) {
     const bool works = run.planned && run.service == drill.spec.service;
     if (works) return "run " + std::to_string(run.id.value) + " works on " + run.node;

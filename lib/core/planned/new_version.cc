@@ -5,7 +5,6 @@
 #include "core/health/standing.h"
 #include "core/health/verdicts.h"
 #include "core/repair/node_version.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -73,8 +72,7 @@ std::string why_worse(const State& state, const Rollout& rollout) {
   }
   const Time unsent = unsent_since(state, rollout);
   if (unsent != kNever && unsent + kBlamedAfter <= state.now) {
-    return "no " + balancer_word(state) +
-           " sends requests to its nodes: what it checks fails with it";
+    return "no load balancer sends requests to its nodes: what it checks fails with it";
   }
   const Compared seen = seen_at_directors(state, rollout);
   return rollout.fresh.empty() || !is_worse(seen) ? "" : std::string(in_what(seen));

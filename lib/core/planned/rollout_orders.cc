@@ -16,7 +16,6 @@
 #include "core/repair/shares.h"
 #include "core/repair/traffic.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -119,8 +118,7 @@ std::optional<Error> why_cut(const State& state, const RolloutSpec& rollout,
     for (const std::string& name : group) {
       if (!cuts_answers(state, name)) continue;
       return Error{Code::Conflict, "Fettle does not steer the traffic of " + name +
-                                       reworded(state, ", so a change would cut its answers",
-                                                ", so a change would cut its responses")};
+                                       ", so a change would cut its responses"};
     }
   }
   return std::nullopt;
@@ -193,9 +191,8 @@ ClientAnswer start(Applying& ap, const command::SteerRollout& command, const Rol
   std::string text = "rollout " + spec.name + " begins";
   if (service->traffic.kind != kGatewayKind &&
       text_option(service->traffic.options, "requests").empty()) {
-    text += reworded(ap.state, ". Whether its answers are slower is not compared: `traffic` of ",
-                     ". Whether its responses are slower is not compared: `traffic` of ") +
-            service->name + " names no `requests`";
+    text += ". Whether its responses are slower is not compared: `traffic` of " + service->name +
+            " names no `requests`";
   }
   ap.state.rollouts[spec.service] = {.spec = spec,
                                      .number = ap.index.value,
@@ -225,9 +222,7 @@ ClientAnswer resume(Applying& ap, Rollout& rollout) {
   if (rollout.paused.empty()) {
     return refused(
         Code::Conflict,
-        rollout.spec.name +
-            reworded(ap.state, " does not wait for a person. What it does: fettle rollout status",
-                     " does not wait for an operator. What it does: fettle rollout status"));
+        rollout.spec.name + " does not wait for an operator. What it does: fettle rollout status");
   }
   rollout.trusted = std::exchange(rollout.unsure, false) || rollout.trusted;
   const std::string asked = std::exchange(rollout.paused, "");

@@ -16,7 +16,6 @@
 #include "core/repair/runs.h"
 #include "core/repair/traffic.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -95,8 +94,7 @@ std::string success_of(const State& state, const Rollout& rollout) {
   }
   if (left.empty()) return "every node has the new version";
   return "every node has the new version, but for " + joined(left) +
-         reworded(state, ": a person keeps it out of traffic",
-                  ": an operator keeps it out of traffic");
+         ": an operator keeps it out of traffic";
 }
 
 void enter(Applying& ap, Rollout& rollout, RolloutState state) {
@@ -156,8 +154,7 @@ std::string where_they_are(const State& state, const Rollout& rollout) {
     const bool is_out = changed.out || kept_out_by_person(state.nodes.at(changed.name));
     (is_out ? out : needed).push_back(changed.name);
   }
-  const char* until = worded(state, ". Out of traffic until a person restores it: ",
-                             ". Out of traffic until an operator restores it: ");
+  const char* until = ". Out of traffic until an operator restores it: ";
   return (out.empty() ? "" : until + joined(out)) +
          (needed.empty() ? "" : ". Still in traffic, because it is needed: " + joined(needed));
 }
@@ -331,8 +328,7 @@ bool has_way_back(const Rollout& rollout) {
 
 std::string stand_of(const State& state, const Rollout& rollout) {
   if (is_over(rollout.state)) return rollout.reason;
-  if (!rollout.paused.empty())
-    return reworded(state, "waits for a person: ", "waits for an operator: ") + rollout.paused;
+  if (!rollout.paused.empty()) return "waits for an operator: " + rollout.paused;
   for (const RunId id : rollout.runs) {
     const auto run = state.runs.find(id);
     if (run == state.runs.end() || is_over(run->second.state)) continue;

@@ -19,7 +19,6 @@
 #include "core/repair/stops/may_stop.h"
 #include "core/repair/traffic.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -52,8 +51,7 @@ Result<std::vector<Share>> director_shares(const Applying& ap, const Run& run,
       return std::ranges::find(run.hosts, host) == run.hosts.end();
     });
     if (hosts.empty())
-      return fail(Code::NotFound,
-                  run.hosts.front() + " is no " + balancer_word(ap.state) + " any more");
+      return fail(Code::NotFound, run.hosts.front() + " is no load balancer any more");
   }
   if (hosts.empty()) {
     return fail(Code::Refused, "no member's allow-list holds " + service.traffic.place);
@@ -266,8 +264,7 @@ bool expire_tasks(Applying& ap, Run& run) {
   for (TaskProgress& task : step.tasks) {
     if (task.state != TaskState::Open) continue;
     task.state = TaskState::Expired;
-    task.result =
-        reworded(ap.state, "no answer from ", "no response from ") + task.host + " by its deadline";
+    task.result = "no response from " + task.host + " by its deadline";
   }
   return true;
 }

@@ -11,7 +11,6 @@
 #include "core/repair/limits.h"
 #include "core/repair/observe_mode.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -137,12 +136,11 @@ void begin_diversion(Applying& ap, const ServiceSpec& service, const std::string
     if (!first) first = one.since;
   }
   const bool alone = ap.state.members.size() == 1;
-  const std::string witness =
-      alone ? "" : " (" + reported_by(ap.state, *one.witnesses.begin()) + ")";
+  const std::string witness = alone ? "" : " (reported by " + *one.witnesses.begin() + ")";
   announce(ap, name,
            {.kind = one.observed ? "node.would_divert" : "node.diverted",
             .value = std::string(to_string(one.cause)),
-            .reason = std::string(in_plain_words(one.cause, ap.state.level)) + witness,
+            .reason = std::string(in_plain_words(one.cause)) + witness,
             .measurement = suspicion_measurement(ap.state, name)});
 }
 
@@ -165,8 +163,7 @@ void alert_if_due(Applying& ap, const std::string& name, const Diversion& one) {
   const char* is = one.observed ? " (observe mode) would have been" : " has been";
   open_trouble(ap, about,
                name + " of " + one.service + is + " diverted for " + to_string(lasted) + ": " +
-                   std::string(in_plain_words(one.cause, ap.state.level)) + ". See: fettle why " +
-                   name);
+                   std::string(in_plain_words(one.cause)) + ". See: fettle why " + name);
   // The route's `warn_after` has been waited for already.
   ap.state.incidents.at(ap.state.troubles.at(about)).since = one.began;
 }

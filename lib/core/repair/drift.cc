@@ -23,7 +23,6 @@
 #include "core/repair/traffic.h"
 #include "core/repair/views/view_bounds.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -72,17 +71,14 @@ void adopt(Applying& ap, const std::string& name, const std::string& host,
   if (admin == Admin::InService && node.admin == Admin::InService) return;  // mixed: still in
   node.traffic_index = ap.index;
   if (node.pending_hosts.erase(host) > 0) {
-    close_trouble(
-        ap, about_restart(host, name),
-        worded(ap.state, "a person", "an operator") + (" decided on " + name) + " at " + host);
+    close_trouble(ap, about_restart(host, name), "an operator decided on " + name + " at " + host);
   }
   if (admin == Admin::InService) undo_elsewhere(ap, node, host);
-  const std::string where = " at the " + balancer_word(ap.state) + " on " + host;
+  const std::string where = " at the load balancer on " + host;
   const std::string why =
-      server.disabled ? "external: " + name + " is `disabled` in the file of the " +
-                            balancer_word(ap.state) + " on " + host
-                      : worded(ap.state, "external: a person set ", "external: an operator set ") +
-                            name + " to " + std::string(to_string(now)) + where;
+      server.disabled
+          ? "external: " + name + " is `disabled` in the file of the load balancer on " + host
+          : "external: an operator set " + name + " to " + std::string(to_string(now)) + where;
   cancel_runs_of(ap, name, why);
   is_peoples(ap.state, name);
   if (admin == Admin::InService) node.role = NodeRole::Active;  // also a standby
@@ -104,8 +100,8 @@ void answer_agent(Applying& ap, const std::string& name, const std::string& host
 void tell_restart(Applying& ap, const std::string& name, const std::string& host,
                   const std::string& before, const std::string& after) {
   open_trouble(ap, about_restart(host, name),
-               "the " + balancer_word(ap.state) + " on " + host + " was restarted (process " +
-                   before + " → " + after + ") and had " + name + " in its traffic");
+               "the load balancer on " + host + " was restarted (process " + before + " → " +
+                   after + ") and had " + name + " in its traffic");
 }
 
 /// The director had the standby out of traffic when it was first seen, perhaps by its file: that is
@@ -153,8 +149,7 @@ bool stays_in_traffic(Applying& ap, const std::string& name, const std::string& 
   const auto is_ready = [](const auto& held) { return held.second.set == ServerAdmin::Ready; };
   if (std::ranges::all_of(node.holds, is_ready)) {
     set_admin(ap, name, Admin::InService, Owner::Nobody,
-              "external: the " + balancer_word(ap.state) + " on " + host + " has " + name +
-                  " in its traffic");
+              "external: the load balancer on " + host + " has " + name + " in its traffic");
   }
   return true;
 }
@@ -195,10 +190,7 @@ void reconcile_host(Applying& ap, const std::string& name, const std::string& ho
   if (as_wanted) {
     node.holds[host] = {view.process, same_process ? hold->second.found : now, now};
     if (node.pending_hosts.erase(host) > 0) {
-      close_trouble(
-          ap, about_restart(host, name),
-          name + worded(ap.state, " is as the log wants it at ", " is in the wanted state at ") +
-              host);
+      close_trouble(ap, about_restart(host, name), name + " is in the wanted state at " + host);
     }
     return;
   }
@@ -381,7 +373,7 @@ void close_missed(Applying& ap, const ServiceSpec& service) {
     }
     if (readable_view(ap.state, host, service.name) == nullptr) continue;
     close_trouble(ap, about,
-                  "the " + balancer_word(ap.state) + " of " + service.name + " on " + host +
+                  "the load balancer of " + service.name + " on " + host +
                       " is reached again and in the wanted state");
   }
 }

@@ -15,7 +15,6 @@
 #include "core/repair/parts.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -108,11 +107,9 @@ Hold too_many_out(const ServiceSpec& service, const Census::Others& others) {
 }
 
 Hold never_answered(const State& state, const std::string& name) {
-  return {Rule::NeverAnswered,
-          name +
-              worded(state, " was never well since Fettle watches it like that",
-                     " has never been healthy with this address and these probes") +
-              ", and no request has failed there: the spec may be wrong"};
+  return {Rule::NeverAnswered, name +
+                                   " has never been healthy with this address and these probes, "
+                                   "and no request has failed there: the spec may be wrong"};
 }
 
 /// It answers, and not as the spec wants it. That may be the spec's mistake until it was well once.
@@ -165,7 +162,7 @@ void guard_capacity(const State& state, const ServiceSpec& service, const std::s
   if (panic && !spare) holds.push_back(*panic);
   const auto away = directors_away_since(state, service);
   if (away && state.now >= *away + kDirectorsAway) {
-    holds.push_back({Rule::NoDirector, "no " + balancer_word(state) + " of " + service.name +
+    holds.push_back({Rule::NoDirector, "no load balancer of " + service.name +
                                            " can be asked, so nobody knows who gets traffic"});
   }
   const bool fails_all = serves_no_user(state, name) && is_avoided(state, name);
@@ -359,13 +356,10 @@ std::optional<Hold> answers_hold(const State& state, const std::string& name) {
                 name + " would be stopped too, and Fettle does not steer its traffic"};
   }
   if (found->second.admin == Admin::InService) {
-    return Hold{Rule::LastAnswers,
-                name + reworded(state, " is in traffic: its answers would be cut off",
-                                " is in traffic: its responses would be cut off")};
+    return Hold{Rule::LastAnswers, name + " is in traffic: its responses would be cut off"};
   }
   if (work_can_begin(state, name)) return std::nullopt;
-  return Hold{Rule::LastAnswers, reworded(state, "the last answers of ", "the last responses of ") +
-                                     name + " have not ended yet"};
+  return Hold{Rule::LastAnswers, "the last responses of " + name + " have not ended yet"};
 }
 
 /// The run has waited for the node's last answers, and goes on without them as it was told to.

@@ -17,7 +17,6 @@
 #include "core/repair/traffic.h"
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -111,9 +110,7 @@ void keep_for_work(Applying& ap, const std::string& name) {
 void end_isolation(Applying& ap, const std::string& name) {
   const NodeState& node = ap.state.nodes.at(name);
   if (!kept_out_by_person(node) || node.out_until > ap.state.now) return;
-  hand_to_fettle(ap, name,
-                 reworded(ap.state, "the time for which a person took it out is over",
-                          "the time for which an operator took it out is over"));
+  hand_to_fettle(ap, name, "the time for which an operator took it out is over");
 }
 
 }  // namespace
@@ -148,8 +145,7 @@ ClientAnswer maintain(Applying& ap, const command::Maintain& command) {
     work.run = node.work->run;
     work.kept_out = node.work->kept_out;
   } else if (kept_out_by_person(node) && !returns) {
-    work.kept_out = reworded(ap.state, "out by a person", "out by an operator") +
-                    (" before the planned work of " + who);
+    work.kept_out = "out by an operator before the planned work of " + who;
   }
   node.out_by = RunId{0};
   node.work = std::move(work);
@@ -202,9 +198,7 @@ void continue_maintenance(Applying& ap, const std::string& name) {
   }
   const bool well = work.well_since.ns != 0 && ap.state.now >= work.well_since + kWellFor;
   if (well && work.was_down) {
-    end(ap, name,
-        "the planned work is done: " + name +
-            reworded(ap.state, " answers again", " responds again"));
+    end(ap, name, "the planned work is done: " + name + " responds again");
   } else if (work.until <= ap.state.now) {
     end(ap, name, "the time for the planned work is over");
   }

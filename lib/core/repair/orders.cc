@@ -18,7 +18,6 @@
 #include "core/repair/traffic.h"
 #include "core/state/hold.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -74,13 +73,10 @@ ClientAnswer stay_out(Applying& ap, const command::Isolate& command, const std::
   node.out_until = ends ? ap.state.now + command.length : kNever;
   ap.touched.insert(node.service);
   const char* how = take_out_everywhere(node)
-                        ? reworded(ap.state, " leaves its other directors too, and stays out ",
-                                   " leaves its other load balancers too, and stays out ")
+                        ? " leaves its other load balancers too, and stays out "
                         : " is already out of traffic, and stays so ";
   return {.text = command.node + how +
-                  (ends ? "for " + to_string(command.length)
-                        : reworded(ap.state, "until a person restores it",
-                                   "until an operator restores it"))};
+                  (ends ? "for " + to_string(command.length) : "until an operator restores it")};
 }
 
 /// The node is in service. Whatever a person ordered that would take it out is called off; if that
@@ -328,9 +324,7 @@ ClientAnswer let_proceed(Applying& ap, const command::Proceed& command) {
   const bool approves = command.awaited == Awaits::Approval;
   if (is_over((*run)->state) || (*run)->awaits != command.awaited) {
     return refused(Code::Conflict, name + " does not wait for " +
-                                       (approves ? "an approval"
-                                                 : reworded(ap.state, "a person to resume it",
-                                                            "an operator to resume it")));
+                                       (approves ? "an approval" : "an operator to resume it"));
   }
   const std::string who = said_by(command.by, command.reason);
   if ((*run)->incident) {

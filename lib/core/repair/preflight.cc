@@ -15,7 +15,6 @@
 #include "core/repair/runs.h"
 #include "core/repair/spec_files.h"
 #include "core/state/maintained_hosts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -58,11 +57,10 @@ std::string allowed_sockets(const State& state, const std::string& word) {
   return list;
 }
 
-/// What the place of a load balancer is. Level 1 hashes sentences, and knew only sockets.
-std::string sort_of_place(const State& state, const ServiceSpec& service) {
+/// What the place of a load balancer is.
+std::string sort_of_place(const ServiceSpec& service) {
   if (service.traffic.kind == kGatewayKind) return "address";
-  const bool file = state.level >= kGateAnyBalancer && service.traffic.options.contains("file");
-  return file ? "file" : "socket";
+  return service.traffic.options.contains("file") ? "file" : "socket";
 }
 
 /// An agent has no director of the service before the spec names it.
@@ -77,9 +75,9 @@ std::string unnamed_agent(const State& state, const ServiceSpec& service,
     std::string named;
     for (const std::string& host : hosts) named += host + ", ";
     return "the agent " + name + " may steer " + socket + ", but the spec does not name it. If " +
-           service.name + " has a " + balancer_word(state) + " there, add `hosts: [" + named +
-           name + "]` to its traffic; if not, take the " + sort_of_place(state, service) +
-           " out of " + name + "'s `allow`";
+           service.name + " has a load balancer there, add `hosts: [" + named + name +
+           "]` to its traffic; if not, take the " + sort_of_place(service) + " out of " + name +
+           "'s `allow`";
   }
   return "";
 }
@@ -108,11 +106,11 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
   if (hosts.empty()) {
     const std::string& socket = service.traffic.place;
     const std::string others = allowed_sockets(state, service.traffic.allow);
-    return could_not(names_of(service),
-                     "no member may steer " + socket + (others.empty() ? "" : ", only " + others) +
-                         ". If that is the right " + sort_of_place(state, service) +
-                         ", add `allow: {" + service.traffic.allow + ": [" + socket +
-                         "]}` to the file of the member beside it");
+    return could_not(names_of(service), "no member may steer " + socket +
+                                            (others.empty() ? "" : ", only " + others) +
+                                            ". If that is the right " + sort_of_place(service) +
+                                            ", add `allow: {" + service.traffic.allow + ": [" +
+                                            socket + "]}` to the file of the member beside it");
   }
   for (const std::string& host : hosts) {
     const DirectorView* view = view_of(state, host, service.name);
@@ -130,8 +128,8 @@ std::string problem_of(const State& state, const ServiceSpec& service) {
       servers += (servers.empty() ? "" : ", ") + server_of(node);
     }
     if (missing.empty()) continue;
-    return could_not(missing, "the " + balancer_word(state) + " on " + host + " has no server " +
-                                  servers + (service.traffic.within.empty() ? "" : " in ") +
+    return could_not(missing, "the load balancer on " + host + " has no server " + servers +
+                                  (service.traffic.within.empty() ? "" : " in ") +
                                   service.traffic.within);
   }
   return "";
@@ -157,10 +155,8 @@ std::string nobody_knows(const State& state, const ServiceSpec& service, bool kn
   }
   if (down) return service.name + " gets no requests. On " + text;
   // The cause may also be a configuration that a running load balancer rejects.
-  const char* what = state.level >= kGateFreeWording
-                         ? "its load balancer is down, or Fettle cannot steer it"
-                         : "its director does not answer";
-  return "users of " + service.name + " may get errors: " + what + " (" + text + ")";
+  return "users of " + service.name +
+         " may get errors: its load balancer is down, or Fettle cannot steer it (" + text + ")";
 }
 
 }  // namespace
@@ -179,9 +175,7 @@ void check_directors(Applying& ap, const std::string& name) {
     return close_trouble(ap, about(name), "Fettle can steer the traffic of " + name + " again");
   }
   if (known && severity != Severity::Critical) {
-    close_trouble(ap, about(name),
-                  "the " + balancer_word(ap.state) + " of " + name +
-                      worded(ap.state, " is no longer away", " responds again"));
+    close_trouble(ap, about(name), "the load balancer of " + name + " responds again");
   }
   open_trouble(ap, about(name), problem, severity);
   update_trouble(ap, about(name), problem, severity);

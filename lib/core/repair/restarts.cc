@@ -20,7 +20,6 @@
 #include "core/repair/start_obstacles.h"
 #include "core/repair/stops/may_stop.h"
 #include "core/repair/traffic.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -270,10 +269,7 @@ std::optional<Hold> just_restarted_hold(const State& state, const std::string& n
   const Time until = known.cut_short + kWellFor;
   const bool just = known.cut_short.ns != 0 && until > state.now;
   if (!just || known.verdict_index > known.cut_short_by) return std::nullopt;
-  return Hold{Rule::HoldDown,
-              node + worded(state, " was just restarted, and is looked at again first",
-                            " was just restarted, and is probed again first"),
-              until};
+  return Hold{Rule::HoldDown, node + " was just restarted, and is probed again first", until};
 }
 
 void note_cut_short(State& state, const Run& run) {

@@ -5,7 +5,6 @@
 #include "core/health/quiet.h"
 #include "core/repair/matching.h"
 #include "core/repair/run_steps.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -87,9 +86,8 @@ std::optional<Hold> approval_hold(const State& state, const PlaybookSpec& playbo
     if (run.node != node || run.playbook != playbook.name) continue;
     if (run.awaits != Awaits::Approval) continue;
     const std::string number = std::to_string(run.id.value);
-    return Hold{Rule::Approval, "run " + number + " (" + playbook.name + ") waits for " +
-                                    worded(state, "a person", "an operator") + ": fettle approve " +
-                                    number};
+    return Hold{Rule::Approval, "run " + number + " (" + playbook.name +
+                                    ") waits for an operator: fettle approve " + number};
   }
   return std::nullopt;
 }
@@ -114,8 +112,7 @@ std::optional<Hold> shared_fault_hold(const State& state, const PlaybookSpec& pl
     return std::nullopt;
   }
   return Hold{Rule::Panic, std::to_string(alike) + " of " + std::to_string(active) + " nodes of " +
-                               service->name + " have this fault: " +
-                               worded(state, "look at", "check") + " what they share"};
+                               service->name + " have this fault: check what they share"};
 }
 
 }  // namespace
@@ -183,7 +180,7 @@ std::optional<Hold> not_mended_hold(const State& state, const std::string& name,
   const bool mends = node.cause != Outcome::Full && node.cause != Outcome::Warned;
   if (mends || named) return std::nullopt;
   const std::string word(to_string(node.cause));
-  return Hold{Rule::Busy, name + " " + std::string(in_plain_words(node.cause, state.level)) +
+  return Hold{Rule::Busy, name + " " + std::string(in_plain_words(node.cause)) +
                               ": a repair for that needs `reason: " + word + "` at its trigger"};
 }
 

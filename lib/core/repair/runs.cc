@@ -30,7 +30,6 @@
 #include "core/repair/traffic.h"
 #include "core/repair/waits.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -344,8 +343,7 @@ void attempt_closed(Applying& ap, Run& run) {
     if (!run.deliberate && !was_persons && node == run.node && persons(ap.state, node)) {
       finish_step(ap, run, StepState::Succeeded, end.reason);
       return finish_run(ap, run, RunState::Cancelled,
-                        "external: " + node + " was out already; " +
-                            worded(ap.state, "a person", "an operator") + " decides");
+                        "external: " + node + " was out already; an operator decides");
     }
     if (run.cancelling) {  // a late run takes this step back, too
       if (run.ends_by <= ap.state.now) finish_step(ap, run, StepState::Succeeded, end.reason);

@@ -14,7 +14,6 @@
 #include "core/repair/parts.h"
 #include "core/repair/restarts.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -181,10 +180,7 @@ std::optional<Hold> failback_hold(const State& state, const std::string& name) {
   const auto standby = stands_in_for(state, name);
   if (!standby) return std::nullopt;
   return Hold{Rule::Failback,
-              *standby +
-                  worded(state, " serves in its place until a person says: fettle restore ",
-                         " serves in its place until an operator runs: fettle restore ") +
-                  name};
+              *standby + " serves in its place until an operator runs: fettle restore " + name};
 }
 
 std::optional<Hold> place_hold(const State& state, const std::string& standby) {

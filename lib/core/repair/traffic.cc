@@ -13,7 +13,6 @@
 #include "core/repair/spec_files.h"
 #include "core/repair/standby.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -98,16 +97,13 @@ void update_pending(Applying& ap, const Run& run, const AttemptEnd& end) {
     if (task.state != TaskState::Done) continue;
     node.pending_hosts.erase(task.host);
     close_trouble(ap, about_restart(task.host, name),
-                  name +
-                      worded(ap.state, " is as the log wants it again at ",
-                             " is in the wanted state again at ") +
-                      task.host);
+                  name + " is in the wanted state again at " + task.host);
   }
   for (const std::string& host : end.absent) {
     if (!steers(ap, host, node.service)) continue;
     node.pending_hosts.insert(host);
     open_trouble(ap, about_director(host, node.service),
-                 "the " + balancer_word(ap.state) + " of " + node.service + " on " + host +
+                 "the load balancer of " + node.service + " on " + host +
                      " is out of reach: " + name + " is not yet in the wanted state there");
   }
 }

@@ -31,7 +31,6 @@
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -232,8 +231,7 @@ Wait health_wait(const State& state, const Run& run) {
   if (in_vain && !is_of_before(state, run)) {  // no time mends that once it is warm
     const Time warm = node.verdict_at + open_rollout(state, run.service)->spec.verify.warm_up;
     return {
-        .reason = worded(state, "looks whether ", "checks whether ") + name +
-                  " does better once it is warm",
+        .reason = "checks whether " + name + " does better once it is warm",
         .late = name + " is " + std::string(to_string(node.verdict)) + " with it: " + node.reason,
         .in_vain = warm <= state.now,
         .again = warm};
@@ -266,8 +264,7 @@ Wait health_wait(const State& state, const Run& run) {
     return wait;
   }
   if (is_of_before(state, run)) {
-    return {.reason = worded(state, "looks whether ", "checks whether ") + name +
-                      " is healthy after its restart",
+    return {.reason = "checks whether " + name + " is healthy after its restart",
             .late = name + " was not seen to be healthy after its restart",
             .again = step.began + kWellFor};
   }
@@ -289,23 +286,16 @@ Wait idle_wait(const State& state, const Run& run) {
   const StepProgress& step = run.steps[run.step];
   const std::string& name = step.node;
   if (state.nodes.at(name).admin == Admin::InService) {
-    return {.over = true,
-            .reason = name + reworded(state, " is in service: there is no last answer to wait for",
-                                      " is in service: there is no last response to wait for")};
+    return {.over = true, .reason = name + " is in service: there is no last response to wait for"};
   }
   const auto lost = run.planned ? lost_director(state, name) : std::nullopt;
   if (lost) {
-    const std::string why = "the " + balancer_word(state) + " on " + *lost + " cannot be asked";
+    const std::string why = "the load balancer on " + *lost + " cannot be asked";
     return {.reason = why, .late = why + ", and may still send requests to " + name};
   }
   if (work_can_begin(state, name)) return {.over = true, .reason = name + " has no request left"};
-  return {.reason = reworded(state, "waits until the last answers of ",
-                             "waits until the last responses of ") +
-                    name + " have ended",
-          .late = name +
-                  reworded(state, " still answers requests after ",
-                           " still responds to requests after ") +
-                  to_string(step.timeout)};
+  return {.reason = "waits until the last responses of " + name + " have ended",
+          .late = name + " still responds to requests after " + to_string(step.timeout)};
 }
 
 Wait standby_wait(const State& state, const Run& run) {
@@ -377,9 +367,8 @@ Wait passes_wait(const State& state, const Run& run) {
   const std::int64_t count = integer_option(input, "count", 1);
   const std::string what = step.node + " has not passed " + name + " " + std::to_string(count) +
                            (count == 1 ? " time" : " times in a row");
-  Wait wait{
-      .reason = worded(state, "looks whether ", "checks whether ") + step.node + " passes " + name,
-      .late = what + " within " + to_string(step.timeout)};
+  Wait wait{.reason = "checks whether " + step.node + " passes " + name,
+            .late = what + " within " + to_string(step.timeout)};
   const ServiceSpec* service = find_service(state.spec, state.nodes.at(step.node).service);
   if (service == nullptr) return wait;
   const auto probe = std::ranges::find(service->probes, name, &ProbeSpec::name);
@@ -411,7 +400,7 @@ std::optional<std::string> why_not_put_back(const State& state, const Run& run,
                                             const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   if (!run.deliberate && kept_out_by_person(node)) {
-    return worded(state, "a person keeps ", "an operator keeps ") + name + " out";
+    return "an operator keeps " + name + " out";
   }
   // A quorum may tell in a moment. A person who puts the node back is told at once why not.
   const bool may_wait = (!run.deliberate || run.planned) && !is_bad(node.verdict);

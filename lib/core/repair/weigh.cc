@@ -31,7 +31,6 @@
 #include "core/repair/trace.h"
 #include "core/repair/waits.h"
 #include "core/state/in_place.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace {
@@ -293,8 +292,8 @@ std::optional<Intent> reassertion(const Weighed& at) {
         name + " gets " + std::to_string(wanted_share(state, name)) + "% of its usual requests";
   } else if (!in_doubt) {
     intent.hosts = returned;
-    intent.reason = "the " + balancer_word(state) + " on " + returned.front() + " does not hold " +
-                    name + " as it should: " + std::string(to_string(node.admin));
+    intent.reason = "the load balancer on " + returned.front() + " does not hold " + name +
+                    " as it should: " + std::string(to_string(node.admin));
   }
   intent.holds = traffic_holds(at, intent.playbook);
   return intent;

@@ -14,7 +14,7 @@ std::unique_ptr<UnitLink> link_to_unit(Loop& loop, const std::string& unit,
   switch (core::unit_kind(unit)) {
     case core::UnitKind::Up:
       return std::make_unique<EngineLink>(loop, EngineLink::inherited_socket(), std::move(heard));
-    case core::UnitKind::Command:
+    case core::UnitKind::ByCommand:
       return std::make_unique<PortOwner>(loop, address, std::move(heard));
     default:
       return std::make_unique<Unit>(loop, unit, std::move(heard));

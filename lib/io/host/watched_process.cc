@@ -231,7 +231,7 @@ ProcessGroup::ProcessGroup(pid_t main, const std::string& name, core::UnitKind k
     : main_(main),
       root_(kind == core::UnitKind::Up ? parent_of(main) : main),
       is_container_(kind == core::UnitKind::Container) {
-  if (kind == core::UnitKind::Up || kind == core::UnitKind::Command) return;
+  if (kind == core::UnitKind::Up || kind == core::UnitKind::ByCommand) return;
   memory_folder_ = memory_group_of(main, core::systemd_unit_of(name).name);
   for (const auto& [controllers, path] : control_groups_of(main)) {
     const std::size_t named = path.find(core::systemd_unit_of(name).name);

@@ -71,7 +71,7 @@ std::string objection_to_worker(const std::vector<HeadNode>& heads) {
   if (heads.size() > 1) return "it may work for " + few(names) + ". Choose with --part-of NODE.";
   const core::NodeSpec& node = *heads.front().node;
   const core::UnitKind kind = core::unit_kind(node.unit);
-  if (node.unit.empty() || kind == core::UnitKind::Command || kind == core::UnitKind::Up)
+  if (node.unit.empty() || kind == core::UnitKind::ByCommand || kind == core::UnitKind::Up)
     return "its head " + node.name + " has no `unit` or `container`, which all `parts` need.";
   return "";
 }

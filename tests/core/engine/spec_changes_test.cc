@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 
 #include "core/engine/apply_spec.h"
-#include "core/state/wording.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -84,8 +83,7 @@ TEST(SpecChanges, ARunActsAtNoHostThatIsNoDirectorAnyMore) {
   story.answers(TaskState::Failed, "no such server");
   story.pass(std::chrono::seconds(1));
   EXPECT_EQ(story.performed.size(), before);
-  EXPECT_EQ(story.last_run().reason,
-            "m2 is no " + balancer_word(story.engine.state()) + " any more");
+  EXPECT_EQ(story.last_run().reason, "m2 is no load balancer any more");
 }
 
 TEST(SpecChanges, WhatALateAnswerTellsOfADirectorThatLeftTheSpecIsNotTakenForKnown) {

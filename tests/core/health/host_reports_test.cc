@@ -199,14 +199,9 @@ TEST_F(HostReports, ALostGpuGetsNoRestartAndOneAlertWithItsRemedy) {
   EXPECT_LT(story.heard[0].after, seconds(5));
   const std::string advice = " A restart will not help: the host needs a reboot.";
   EXPECT_EQ(story.heard[0].alert.text,
-            by_level(kFellOff + (". a left traffic after 0 ms." + advice) +
-                         in_level_words(" 2 of 3 chat nodes still serve."),
-                     "a is down and out of traffic: " + (kFellOff + ("." + advice)) +
-                         in_level_words(" 2 of 3 chat nodes still serve.") +
-                         " a runs as a.service on m2.",
-                     with_two_serving("a is down and out of traffic: ") + kFellOff + "." + advice +
-                         " It runs as a.service. The log on m2: `fettle logs a`.") +
-                " More: fettle incidents " + std::to_string(story.last_incident().id.value));
+            with_two_serving("a is down and out of traffic: ") + kFellOff + "." + advice +
+                " It runs as a.service. The log on m2: `fettle logs a`. More: fettle incidents " +
+                std::to_string(story.last_incident().id.value));
 }
 
 TEST_F(HostReports, AFaultThatIsFoundLaterCorrectsTheIncidentAndTheAlert) {

@@ -41,7 +41,7 @@ TEST(OutageReports, AlertAtOnceThoughEveryNodeIsHealthy) {
   ASSERT_EQ(alerts(story).size(), 1U);
   EXPECT_EQ(alerts(story)[0].severity, Severity::Critical);
   EXPECT_TRUE(
-      alerts(story)[0].text.starts_with(in_level_words("chat does not serve: ") + kClause + "."));
+      alerts(story)[0].text.starts_with(std::string("chat does not serve: ") + kClause + "."));
   EXPECT_EQ(shown_verdict(story.engine.state(), "chat"), Verdict::Down);
   EXPECT_TRUE(story.performed.empty()) << "it is no verdict, so nothing is done to a node";
 

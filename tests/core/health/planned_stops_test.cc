@@ -157,8 +157,7 @@ TEST(PlannedStops, ADeployOfAllIsNoPanicAndIsAlertedOnlyAfterAMinute) {
   ASSERT_EQ(host.heard.size(), 1U);
   EXPECT_EQ(host.heard[0].after, kPlannedGrace);
   EXPECT_EQ(host.heard[0].alert.severity, Severity::Critical);
-  EXPECT_TRUE(
-      says(host.heard[0], in_level_words("none of 3 nodes responds: a is stopped by an operator")))
+  EXPECT_TRUE(says(host.heard[0], "none of 3 nodes responds: a is stopped by an operator"))
       << host.heard[0];
 }
 

@@ -199,9 +199,9 @@ TEST(EarlierFaults, KeepWhatAnOutageWasWhenSomeServersAnswerAgain) {
   story.live(minutes(2));
   const State& state = story.engine.state();
   const Incident& outage = state.incidents.at(state.outages.at("chat"));
-  EXPECT_EQ(outage.reason, in_level_words("2 of 3 nodes respond again"));
+  EXPECT_EQ(outage.reason, "2 of 3 nodes respond again");
   ASSERT_EQ(outage.earlier_faults.size(), 1U);
-  EXPECT_EQ(outage.earlier_faults[0].reason, in_level_words("none of 3 nodes responds"));
+  EXPECT_EQ(outage.earlier_faults[0].reason, "none of 3 nodes responds");
 }
 
 }  // namespace fettle::core::alert_text_test

@@ -157,8 +157,7 @@ TEST(Escalation, ACriticalPageThatNobodyAcknowledgesIsAlsoSentToTheSecondLineOnc
   EXPECT_TRUE(story.heard[1].alert.text.starts_with(
       "Nobody has acknowledged this for 15 minutes (fettle ack "))
       << story.heard[1];
-  EXPECT_TRUE(
-      says(story.heard[1], in_level_words("chat does not serve: none of 3 nodes responds.")));
+  EXPECT_TRUE(says(story.heard[1], "chat does not serve: none of 3 nodes responds."));
 }
 
 TEST(Escalation, WhoWasToldHearsOfTheEndToo) {

@@ -226,10 +226,10 @@ TEST(Outbox, AFaultThatEndedBeforeItsPageGotOutIsToldOnceWithItsBeginAndEnd) {
   const State& state = story.engine.state();
   const IncidentId main =
       state.level >= kGateCauses ? *state.nodes.at("a").last_incident : state.outages.at("chat");
-  EXPECT_EQ(
-      story.heard[0].alert.text,
-      in_level_words("chat responds again. The fault lasted 2 minutes (00:00 UTC to 00:02 UTC).") +
-          by_level("", " More: fettle incidents " + std::to_string(main.value)));
+  EXPECT_EQ(story.heard[0].alert.text,
+            "chat responds again. The fault lasted 2 minutes (00:00 UTC to 00:02 UTC). More: "
+            "fettle incidents " +
+                std::to_string(main.value));
 }
 
 TEST(Outbox, WhatChangesWhileAMessageIsUnderWayFollowsIt) {

@@ -45,7 +45,7 @@ TEST(Pages, ARelapseThatLeavesTooFewIsCriticalAtOnce) {
   EXPECT_LE(story.heard[0].after, seconds(5));
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Critical);
   EXPECT_EQ(story.heard[0].alert.alarm, 2U);
-  EXPECT_TRUE(says(story.heard[0], in_level_words("Only 2 of 5 chat nodes still serve.")));
+  EXPECT_TRUE(says(story.heard[0], "Only 2 of 5 chat nodes still serve."));
 }
 
 TEST(CrashLoop, ThatLeavesTooFewEachTimeIsToldOnce) {
@@ -84,8 +84,7 @@ TEST(CrashLoop, OutagesThatLieDaysApartAreEachToldThoughOneNodeStaysDead) {
     story.dies("a");
     story.dies("b");
     ASSERT_FALSE(story.heard.empty()) << "day " << day;
-    EXPECT_TRUE(
-        says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes responds.")))
+    EXPECT_TRUE(says(story.heard[0], "chat does not serve: none of 3 nodes responds."))
         << PrintToString(story.heard);
     story.live(minutes(1));
     story.returns("a");

@@ -23,13 +23,10 @@ TEST(Pages, ADeadNodeThatTheOthersCarryIsAWarningIfItIsStillOutAfterTwoMinutes) 
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Warning);
   const std::string down = "a is down and out of traffic: connection refused";
-  const std::string start =
-      by_level(down + " at 10.0.0.11:8000. 2 of 3 chat nodes still serve. To do: ",
-               down + ". 2 of 3 chat nodes still serve. a runs at 10.0.0.11:8000. ",
-               "2 of 3 chat nodes still serve. " + down + ". ");
-  EXPECT_TRUE(story.heard[0].alert.text.starts_with(in_level_words(start))) << story.heard[0];
+  const std::string start = "2 of 3 chat nodes still serve. " + down + ". ";
+  EXPECT_TRUE(story.heard[0].alert.text.starts_with(start)) << story.heard[0];
   EXPECT_TRUE(says(story.heard[0], " at 10.0.0.11:8000. "));
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "start a again; Fettle gives it"));
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a"));
   EXPECT_TRUE(story.heard[0].alert.text.ends_with(". More: fettle incidents 1"));
   story.live(hours(8));
   EXPECT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
@@ -53,10 +50,9 @@ TEST(Pages, TheEndSaysWhatWasWrongFromWhenToWhen) {
   story.returns("a");
   ASSERT_EQ(story.heard.size(), 2U);
   EXPECT_EQ(story.heard[1].alert.status, AlertStatus::Resolved);
-  EXPECT_EQ(
-      story.heard[1].alert.text,
-      "a is healthy and in service again. The fault lasted 12 minutes (00:00 UTC to 00:12 UTC)." +
-          by_level("", " More: fettle incidents 1"));
+  EXPECT_EQ(story.heard[1].alert.text,
+            "a is healthy and in service again. The fault lasted 12 minutes (00:00 UTC to 00:12 "
+            "UTC). More: fettle incidents 1");
 }
 
 TEST(Pages, TheSecondDeadNodeWithOneOfThreeLeftIsOneCriticalPageWithinFiveSeconds) {
@@ -70,7 +66,7 @@ TEST(Pages, TheSecondDeadNodeWithOneOfThreeLeftIsOneCriticalPageWithinFiveSecond
   EXPECT_LE(story.heard[0].after, seconds(5));
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Critical);
   EXPECT_TRUE(says(story.heard[0], "b is down and out of traffic: connection refused"));
-  EXPECT_TRUE(says(story.heard[0], in_level_words("Only 1 of 3 chat nodes still serves.")));
+  EXPECT_TRUE(says(story.heard[0], "Only 1 of 3 chat nodes still serves."));
   EXPECT_EQ(story.heard[0].alert.incidents.size(), 2U);
 }
 
@@ -88,9 +84,8 @@ TEST(Pages, FaultsThatComeTogetherLeaveTogether) {
   story.all_say("b", Verdict::Degraded, Outcome::Slow);
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], "a is degraded" + by_level(": answers slowly", " too.")));
-  EXPECT_TRUE(says(story.heard[0],
-                   "b is degraded: " + by_level("", "it ") + in_level_words("responds slowly")));
+  EXPECT_TRUE(says(story.heard[0], "a is degraded too."));
+  EXPECT_TRUE(says(story.heard[0], "b is degraded: it responds slowly"));
 }
 
 TEST(Pages, WhenNobodyAnswersThatLeavesAtOnceInPlaceOfTheNodesOwnPages) {
@@ -101,8 +96,8 @@ TEST(Pages, WhenNobodyAnswersThatLeavesAtOnceInPlaceOfTheNodesOwnPages) {
   story.dies("c");
   ASSERT_EQ(story.heard.size(), 1U) << "no wait";
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Critical);
-  EXPECT_TRUE(story.heard[0].alert.text.starts_with(
-      in_level_words("chat does not serve: none of 3 nodes responds.")));
+  EXPECT_TRUE(
+      story.heard[0].alert.text.starts_with("chat does not serve: none of 3 nodes responds."));
   story.live(hours(1));
   EXPECT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
 }
@@ -129,7 +124,7 @@ TEST(Pages, AnOutageChangesToOneOfThreeAnswersAgainAndEndsWhenNoneIsDown) {
   story.returns("b");
   story.live(minutes(1));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[1], in_level_words("chat: 1 of 3 nodes responds again.")));
+  EXPECT_TRUE(says(story.heard[1], "chat: 1 of 3 nodes responds again."));
   EXPECT_EQ(story.heard[1].alert.status, AlertStatus::Firing);
   story.returns("a");
   story.live(minutes(1));
@@ -137,7 +132,7 @@ TEST(Pages, AnOutageChangesToOneOfThreeAnswersAgainAndEndsWhenNoneIsDown) {
   story.returns("c");
   ASSERT_EQ(story.heard.size(), 3U);
   EXPECT_EQ(story.heard[2].alert.status, AlertStatus::Resolved);
-  EXPECT_TRUE(says(story.heard[2], in_level_words("chat responds again")));
+  EXPECT_TRUE(says(story.heard[2], "chat responds again"));
 }
 
 TEST(Pages, ThatNobodyServesIsToldWhoeverCausedIt) {
@@ -147,8 +142,7 @@ TEST(Pages, ThatNobodyServesIsToldWhoeverCausedIt) {
     story.live(seconds(1));
   }
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(
-      says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes gets traffic.")));
+  EXPECT_TRUE(says(story.heard[0], "chat does not serve: none of 3 nodes gets traffic."));
 }
 
 TEST(Pages, UsersThatGetErrorsThoughFettleActedAreAPageThatSaysWhatStoodInTheWay) {
@@ -186,7 +180,7 @@ TEST(Pages, APlaybooksOwnWordsTakeThePlaceOfTheText) {
   story.dies("a");
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 1U);
-  const std::string start = in_level_words("a fell. 2 of 3 chat nodes still serve.");
+  const std::string start = "a fell. 2 of 3 chat nodes still serve.";
   EXPECT_TRUE(story.heard[0].alert.text.starts_with(start)) << story.heard[0];
 }
 
@@ -201,9 +195,7 @@ TEST(Pages, NameTheProbeThatFailed) {
   }
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0],
-                   "connection refused" + by_level(" at 10.0.0.11:8000", "") + " (probe `port`)."))
-      << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], "connection refused (probe `port`).")) << story.heard[0];
 }
 
 TEST(Pages, AWorseFaultOnAnOpenIncidentIsToldAgain) {
@@ -270,7 +262,7 @@ TEST(CrashLoop, KeepsNoOutageOpenThatIsOver) {
     story.live(seconds(5));
     ASSERT_FALSE(story.heard.empty()) << "outage " << outage;
     EXPECT_EQ(story.heard.front().alert.severity, Severity::Critical);
-    EXPECT_TRUE(says(story.heard.front(), in_level_words("none of 3 nodes responds")));
+    EXPECT_TRUE(says(story.heard.front(), "none of 3 nodes responds"));
     for (const char* node : {"a", "b", "c"}) story.returns(node);
     story.live(minutes(2));
     EXPECT_EQ(story.heard.back().alert.status, AlertStatus::Resolved) << PrintToString(story.heard);
@@ -287,10 +279,7 @@ TEST(CrashLoop, OfAServicesOnlyNodeIsToldTwiceThenOnceMoreAndThenNotUntilItHasSe
   story.begin();
   for (int i = 0; i < 20; ++i) crashes(story, "a", seconds(20), minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(
-      says(story.heard[0], EngineStory::level < kGatePlainAlerts
-                               ? "chat keeps going down: 3 times in 2 minutes"
-                               : "and requests fail. It keeps crashing: 3 times in 2 minutes"));
+  EXPECT_TRUE(says(story.heard[0], "and requests fail. It keeps crashing: 3 times in 2 minutes"));
   story.begin();
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
@@ -388,7 +377,7 @@ TEST(Persons, ANodeThatAPersonTookOutPagesNobodyAndIsToldOnceADay) {
   story.live(hours(49));
   ASSERT_EQ(story.heard.size(), 3U) << PrintToString(story.heard);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Info);
-  EXPECT_TRUE(says(story.heard[0], by_level("traffic: a since", "kept a out of traffic since")));
+  EXPECT_TRUE(says(story.heard[0], "kept a out of traffic since"));
   EXPECT_NE(story.heard[0].alert.key, story.heard[1].alert.key);
 }
 
@@ -419,8 +408,8 @@ TEST(Pages, AServerThatHangsIsToBeRestarted) {
   story.dies("a", Outcome::Timeout);
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0], in_level_words("no response in time")));
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "To do: restart a, which hangs"));
+  EXPECT_TRUE(says(story.heard[0], "no response in time"));
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a"));
 }
 
 TEST(Persons, AnotherFaultCountsThePersonsNodeAsOneThatDoesNotServe) {
@@ -432,7 +421,7 @@ TEST(Persons, AnotherFaultCountsThePersonsNodeAsOneThatDoesNotServe) {
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_TRUE(says(story.heard[0], "b is down"));
   EXPECT_FALSE(says(story.heard[0], "a is down"));
-  EXPECT_TRUE(says(story.heard[0], in_level_words("Only 1 of 3 chat nodes still serves.")));
+  EXPECT_TRUE(says(story.heard[0], "Only 1 of 3 chat nodes still serves."));
 }
 
 TEST(Hosts, ADeadOneIsOnePageThatListsItsNodes) {
@@ -490,9 +479,8 @@ TEST(Troubles, ALostMemberIsAWarningIfItStaysAway) {
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Warning);
   EXPECT_EQ(story.heard[0].alert.text,
-            "member m3 is lost: no link. " +
-                by_level("", "To do: check the host m3, its network and its fettled. ") +
-                "More: fettle incidents 2");
+            "member m3 is lost: no link. To do: check the host m3, its network and its fettled. "
+            "More: fettle incidents 2");
 }
 
 TEST(Route, WithoutOneNobodyIsToldAndANewOneHearsOfWhatIsOpen) {

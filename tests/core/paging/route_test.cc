@@ -25,7 +25,7 @@ TEST(GroupBy, ServiceLetsEachServiceTellOfItsOwnFaultsAndNothingJoinsThem) {
     ASSERT_EQ(story.heard.size(), by_service ? 2U : 1U) << PrintToString(story.heard);
     EXPECT_TRUE(says(story.heard[0], "b is down"));
     EXPECT_EQ(says(story.heard[0], "e-b is down"), !by_service);
-    EXPECT_EQ(says(story.heard[0], in_level_words("2 of 3 embed nodes still serve.")), !by_service);
+    EXPECT_EQ(says(story.heard[0], "2 of 3 embed nodes still serve."), !by_service);
   }
 }
 
@@ -39,10 +39,8 @@ TEST(GroupBy, NothingNamesEveryServiceThatIsDown) {
   ASSERT_TRUE(story.tell(command::ApplySpec{.spec = spec, .by = "ann"}).ok);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(
-      says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes responds.")));
-  EXPECT_TRUE(
-      says(story.heard[0], in_level_words("embed does not serve: none of 3 nodes responds.")));
+  EXPECT_TRUE(says(story.heard[0], "chat does not serve: none of 3 nodes responds."));
+  EXPECT_TRUE(says(story.heard[0], "embed does not serve: none of 3 nodes responds."));
 }
 
 TEST(Inhibit, WithoutHostALostOneAndItsNodesHavePagesOfTheirOwn) {
@@ -63,8 +61,7 @@ TEST(Inhibit, WithoutServiceAnOutageLeavesAtOnceAndItsNodesHaveAPageOfTheirOwn) 
   ToldStory story(std::move(spec));
   for (const char* node : {"a", "b", "c"}) story.dies(node);
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(
-      says(story.heard[0], in_level_words("chat does not serve: none of 3 nodes responds.")));
+  EXPECT_TRUE(says(story.heard[0], "chat does not serve: none of 3 nodes responds."));
   EXPECT_EQ(story.heard[0].alert.incidents.size(), 1U);
   story.live(minutes(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);

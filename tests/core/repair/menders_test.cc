@@ -50,20 +50,16 @@ ToldStory under_repair(PlaybookSpec playbook = hang()) {
 
 TEST(Turn, APageSaysWhoIsAtItAndIsSentOnceMoreWhenThatFails) {
   ToldStory story = under_repair();
-  EXPECT_TRUE(
-      says(story.heard[0],
-           by_level(" Nothing to do now: the playbook `hang` restarts a. You are paged again if "
-                    "that fails. More:",
-                    " Nothing to do now: you get another alert if the repair fails. More:",
-                    " Nothing to do now: you get another alert if the repair fails. The log on m2: "
-                    "`fettle logs a`. More:")));
+  EXPECT_TRUE(says(story.heard[0],
+                   " Nothing to do now: you get another alert if the repair fails. The log on m2: "
+                   "`fettle logs a`. More:"));
   EXPECT_TRUE(says(story.heard[0], "playbook `hang`")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "To do:")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(hours(5));
   ASSERT_EQ(story.heard.size(), 2U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[1], "The playbook `hang` failed: m2: exit code 1."));
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[1], "a", "To do: start a again;"));
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[1], "a"));
   EXPECT_EQ(story.heard[1].alert.alarm, 2U) << "it rings again";
 }
 
@@ -73,9 +69,7 @@ TEST(Turn, APagePromisesNoRepairThatAPanicHoldsBack) {
   story.live(seconds(30));
   ASSERT_EQ(units_of(story, kRestartUnit), Names{});
   ASSERT_FALSE(story.heard.empty());
-  EXPECT_TRUE(says(story.heard[0],
-                   by_level("Fettle holds back its repairs", "Fettle repairs one at a time")))
-      << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], "Fettle repairs one at a time")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "Nothing to do")) << story.heard[0];
 }
 
@@ -157,8 +151,7 @@ TEST(Turn, ComesAtOnceIfTheHostRefusesTheRepairForAnotherReason) {
   story.dies("a");
   story.live(minutes(2) + seconds(5));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", " To do: start a again;"))
-      << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a")) << story.heard[0];
 }
 
 TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
@@ -177,8 +170,7 @@ TEST(Turn, OfANodeWhosePlaybookFailedOnThreeOthersNamesTheBreaker) {
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[0], "hang failed on 3 nodes within an hour, so it starts nowhere"))
       << story.heard[0];
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "d", " To do: start d again;"))
-      << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "d")) << story.heard[0];
 }
 
 TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
@@ -197,9 +189,7 @@ TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
   story.live(minutes(1));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[0], "a keeps crashing: 3 times")) << story.heard[0];
-  EXPECT_TRUE(says(story.heard[0], by_level("You are paged again if that fails.",
-                                            "another alert if the repair fails.")))
-      << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], "another alert if the repair fails.")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "when it has served")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
   story.live(minutes(5));
@@ -292,8 +282,7 @@ TEST(Turn, ThatAStandbyHasTakenOverIsSaid) {
   story.live(minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(says(story.heard[0], " standby has taken over.")) << story.heard[0];
-  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a", "start a again; then it stands by."))
-      << story.heard[0];
+  EXPECT_TRUE(leaves_to_operator(story, story.heard[0], "a")) << story.heard[0];
 }
 
 /// `fettle run rolling --node a`: it has stopped `a`, and works on it.
@@ -348,9 +337,8 @@ TEST(PlaybookText, StandsOnThePageOfSeveralNodesToo) {
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
   EXPECT_TRUE(
       says(story.heard[0],
-           in_level_words(
-               "chat does not serve: none of 3 nodes responds. Ask a's owner. Move the users. Ask "
-               "b's owner. Ask c's owner.")))
+           "chat does not serve: none of 3 nodes responds. Ask a's owner. Move the users. Ask "
+           "b's owner. Ask c's owner."))
       << story.heard[0];
 }
 

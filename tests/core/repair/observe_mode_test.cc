@@ -78,7 +78,7 @@ TEST(ObserveMode, RecordsAnIsolationAndARestartAndAlerts) {
   EXPECT_EQ(site.heard[0].alert.severity, Severity::Critical);
   EXPECT_TRUE(says(site.heard[0], "chat is in observe mode")) << site.heard[0];
   EXPECT_TRUE(says(site.heard[0], "a would have been isolated and restarted")) << site.heard[0];
-  EXPECT_TRUE(leaves_to_operator(site, site.heard[0], "a", "")) << site.heard[0];
+  EXPECT_TRUE(leaves_to_operator(site, site.heard[0], "a")) << site.heard[0];
   site.returns("a");
   site.live(minutes(1));
   EXPECT_EQ(site.heard.back().alert.status, AlertStatus::Resolved);

@@ -6,7 +6,6 @@
 #include "core/repair/maintenance.h"
 #include "core/repair/preflight.h"
 #include "core/repair/runs.h"
-#include "core/state/wording.h"
 #include "tests/support/rule_story.h"
 
 namespace fettle::core {
@@ -192,9 +191,9 @@ TEST(Preflight, AServerThatTheDirectorLacksIsToldBeforeItsNodeDies) {
   view.servers["a"].admin = ServerAdmin::Ready;
   story.tell(command::ReportDirectors{"m1", {{"chat", view}}});
   EXPECT_EQ(story.last_incident().service, "fettle");
-  EXPECT_EQ(story.last_incident().reason, "could not isolate b if it died now: the " +
-                                              balancer_word(story.engine.state()) +
-                                              " on m1 has no server b in be_chat");
+  EXPECT_EQ(
+      story.last_incident().reason,
+      "could not isolate b if it died now: the load balancer on m1 has no server b in be_chat");
   story.shows("m1", {});
   EXPECT_TRUE(story.last_incident().resolved_at.has_value());
 }
@@ -212,8 +211,7 @@ TEST(Directors, ThatNobodyCanAskIsOneCriticalPageAfterTenSeconds) {
   const Alert& page = story.engine.state().outbox.at(story.outbox().front());
   EXPECT_EQ(page.severity, Severity::Critical);
   EXPECT_NE(page.text.find("users of chat may get errors"), std::string::npos) << page.text;
-  EXPECT_EQ(page.text.contains("does not answer"), EngineStory::level < kGateFreeWording)
-      << "it may run, and reject its configuration";
+  EXPECT_FALSE(page.text.contains("does not answer")) << "it may run, and reject its configuration";
 }
 
 TEST(Directors, ThatStayAwayAreOneIncidentWhateverTheErrorSays) {

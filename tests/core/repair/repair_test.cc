@@ -262,7 +262,7 @@ TEST(LastAnswers, OfASlowNodeEndBeforeAPlaybookRestartsIt) {
   story.pass(minutes(5));
   EXPECT_EQ(units_of(story, kRestartUnit), Names{});
   EXPECT_EQ(story.last_run().steps[1].reason,
-            in_level_words("last_answers: the last responses of a have not ended yet"));
+            "last_answers: the last responses of a have not ended yet");
   story.shows("m1", {{"a", ServerView{.idle = true}}});
   EXPECT_EQ(units_of(story, kRestartUnit), Names{"a.service"});
 }
@@ -274,7 +274,7 @@ TEST(LastAnswers, OfASlowNodeThatCannotLeaveTrafficAreNotCutOff) {
   story.pass(minutes(10));
   EXPECT_EQ(units_of(story, kRestartUnit), Names{});
   EXPECT_EQ(story.last_run().reason,
-            in_level_words("last_answers: a is in traffic: its responses would be cut off"));
+            "last_answers: a is in traffic: its responses would be cut off");
 }
 
 TEST(LastAnswers, OfADeadNodeAreNotAwaited) {

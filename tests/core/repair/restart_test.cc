@@ -92,7 +92,7 @@ TEST(Restart, AsksAPersonBeforeItCutsAnAnswer) {
   story.pass(minutes(5));
   const RunId run = story.last_run().id;
   EXPECT_EQ(story.last_run().awaits, Awaits::Resume);
-  EXPECT_EQ(story.last_run().reason, in_level_words("a still responds to requests after 5m"));
+  EXPECT_EQ(story.last_run().reason, "a still responds to requests after 5m");
   story.pass(minutes(30));
   EXPECT_EQ(units_of(story, kRestartUnit), Names{});
   EXPECT_FALSE(story.tell(command::Proceed{run, Awaits::Approval, "ann", ""}).ok);
@@ -314,12 +314,11 @@ TEST(Restart, OfAUnitThatAnotherServiceSharesIsAskedForTwice) {
   watched.nodes[0].name = "x";
   spec.services.push_back(watched);
   EngineStory story = units_healthy(spec);
-  EXPECT_EQ(
-      story.tell(command::Restart{{"a"}, false, "ann", ""}).text,
-      in_level_words(
-          "a and x are the same unit on one host. Fettle does not steer the traffic of x, so a "
-          "restart cuts its responses. To do it all the same: ") +
-          (EngineStory::level < kGateStopTable ? "--force" : "--cut-requests, or --force"));
+  EXPECT_EQ(story.tell(command::Restart{{"a"}, false, "ann", ""}).text,
+            "a and x are the same unit on one host. Fettle does not steer the traffic of x, so a "
+            "restart cuts its responses. To do it all the same: " +
+                std::string(EngineStory::level < kGateStopTable ? "--force"
+                                                                : "--cut-requests, or --force"));
   EXPECT_TRUE(story.tell(command::Restart{{"a"}, true, "ann", ""}).ok);
 }
 

@@ -92,8 +92,8 @@ TEST_F(Files, ThatDropWhatAPersonTookOutSaySoOrGiveItBackFirst) {
   story.tell(command::Isolate{"a", "ann", ""});
   story.done("7", "ready", "maint");
   EXPECT_EQ(apply(story_spec({"b", "c"}), command::Removal::Prune).text,
-            in_level_words("revision 2. a stays out of traffic at its load balancer, where an "
-                           "operator took it out"));
+            "revision 2. a stays out of traffic at its load balancer, where an "
+            "operator took it out");
   story.all_say("b", Verdict::Healthy);  // it has another address now
   story.tell(command::Isolate{"b", "ann", ""});
   story.done("7", "ready", "maint");

@@ -23,7 +23,7 @@ bool has_exited(const State& state, const NodeSpec& spec) {
   const NodeState& node = state.nodes.at(spec.name);
   return node.cause == Outcome::Exited || has_no_process(node) ||
          runtime_reports_exit(state, node) ||
-         (is_gone(node) && unit_kind(spec.unit) == UnitKind::Command);
+         (is_gone(node) && unit_kind(spec.unit) == UnitKind::ByCommand);
 }
 
 bool has_confirmed_hang(const State& state, const std::string& name) {

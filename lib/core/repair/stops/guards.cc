@@ -14,7 +14,6 @@
 #include "core/repair/stops/run_phases.h"
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
-#include "core/state/wording.h"
 
 namespace fettle::core::stops {
 namespace {
@@ -151,9 +150,9 @@ std::optional<Hold> hold_of(Guard guard, const State& state, const StopRequest& 
     case Guard::Obstacle:
       return obstacle_hold(state, request, subject);
     case Guard::NoTraffic:
-      return hold_if(request.run == nullptr && cuts_answers(state, subject),
-                     "Fettle does not steer the traffic of " + subject +
-                         ", so a restart cuts its " + reworded(state, "answers", "responses"));
+      return hold_if(
+          request.run == nullptr && cuts_answers(state, subject),
+          "Fettle does not steer the traffic of " + subject + ", so a restart cuts its responses");
     case Guard::Panic:
       return subject == request.node && is_harmful_in_panic(request)
                  ? panic_hold(state, node.service)

@@ -19,7 +19,6 @@
 #include "core/state/hold.h"
 #include "core/state/in_place.h"
 #include "core/state/time_words.h"
-#include "core/state/wording.h"
 
 namespace fettle::core {
 namespace operator_stops {
@@ -53,7 +52,7 @@ Result<Units> units_named(const Applying& ap, const std::string& name) {
   Units units = by_unit(ap.state.spec, named);
   for (const std::string& node : nodes_in(units)) {
     const std::string& unit = spec_of(ap.state, node)->unit;
-    if (unit.empty() || unit_kind(unit) == UnitKind::Command) {
+    if (unit.empty() || unit_kind(unit) == UnitKind::ByCommand) {
       return cannot_stop(node);
     }
     if (auto why = why_no_restart(ap.state, node)) return std::unexpected(*std::move(why));
