@@ -200,8 +200,8 @@ void check_nodes_are_open(const Found& found, const Options& options, Plan& plan
     for (const core::NodeSpec& node : service.nodes) {
       if (!means_this_host(node.address.host)) continue;
       hidden.push_back(node.name);
-      const bool mendable = is_only_in_spec(service) &&
-                            !also_listens_on(found, node.address, options.address);
+      const bool mendable =
+          is_only_in_spec(service) && !also_listens_on(found, node.address, options.address);
       const std::string how =
           mendable ? loopback_advice(found, node.address)
                    : "Change it in the spec and the load balancer before another host joins.";

@@ -247,12 +247,9 @@ class HostJoin {
       query_with_key(cell(secret), named, found);
     container_socket_ = found.container_socket;
     notes_ = found.notes;
-    offer_ = {{"servers", ordered_json::array()},
-              {"service", options_.service},
-              {"new_service", options_.new_service},
-              {"part_of", options_.part_of},
-              {"gateway", !options_.no_gateway},
-              {"ports_in_use", found.ports}};
+    offer_ = {{"servers", ordered_json::array()},    {"service", options_.service},
+              {"new_service", options_.new_service}, {"part_of", options_.part_of},
+              {"gateway", !options_.no_gateway},     {"ports_in_use", found.ports}};
     FETTLE_CHECK(offer_workers(found.workers));
     std::set<std::uint16_t> ports;
     Words silent;

@@ -53,10 +53,9 @@ void upgrade_playbook_keys(Value& playbook) {
   if (Value* name = value_at(playbook, "name")) name->text = unreserved(name->text);
   Value* trigger = value_at(playbook, "trigger");
   if (trigger == nullptr || value_at(playbook, "limits") != nullptr) return;
-  const bool by_itself = has_word(playbook, "mode", {"enforce"}) &&
-                         value_at(*trigger, "schedule") == nullptr &&
-                         !has_word(*trigger, "verdict", {"manual"}) &&
-                         !spec::match_word(trigger->text, {"manual"});
+  const bool by_itself =
+      has_word(playbook, "mode", {"enforce"}) && value_at(*trigger, "schedule") == nullptr &&
+      !has_word(*trigger, "verdict", {"manual"}) && !spec::match_word(trigger->text, {"manual"});
   const auto runs_program = [](Value& step) { return has_word(step, "action", {"exec.run"}); };
   if (!by_itself || std::ranges::none_of(items_at(playbook, "steps"), runs_program)) return;
   Value limits{.kind = Value::Kind::Map};

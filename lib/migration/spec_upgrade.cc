@@ -99,14 +99,14 @@ Result<core::PlaybookSpec> upgrade_playbook(const format2::Playbook& old) {
   if (old.steps.empty()) return fail(Code::Corrupt, "it has a playbook without steps");
   const core::Origin origin = origin_of(old);
   core::Spec holder;  // core::declare() takes a whole spec
-  core::PlaybookSpec& playbook = holder.playbooks.emplace_back(core::PlaybookSpec{
-      .name = origin == core::Origin::File ? unreserved(old.name) : old.name,
-      .origin = origin,
-      .mode = old.mode.value,
-      .priority = old.priority,
-      .trigger = {.verdict = old.trigger.value, .services = old.services},
-      .file = old.file,
-      .position = old.position});
+  core::PlaybookSpec& playbook = holder.playbooks.emplace_back(
+      core::PlaybookSpec{.name = origin == core::Origin::File ? unreserved(old.name) : old.name,
+                         .origin = origin,
+                         .mode = old.mode.value,
+                         .priority = old.priority,
+                         .trigger = {.verdict = old.trigger.value, .services = old.services},
+                         .file = old.file,
+                         .position = old.position});
   for (const format2::StepSpec& step : old.steps) {
     FETTLE_TRY(const core::KindSpec* kind, kind_named(spec::step_kinds(), step.action));
     playbook.steps.push_back({.id = step.id,

@@ -262,9 +262,7 @@ Found host_with(const std::string& second) {
   return found;
 }
 
-Options inviting() {
-  return {.cluster = "prod", .address = "10.0.0.1", .invite = "gpu2"};
-}
+Options inviting() { return {.cluster = "prod", .address = "10.0.0.1", .invite = "gpu2"}; }
 
 TEST(FirstHost, OpensTheAddressesOfItsProposalAndOfItsFiles) {
   Found found = host_with("::");

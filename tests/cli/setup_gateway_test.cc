@@ -38,8 +38,7 @@ TEST(SetupGateway, IsProposedWhereNoLoadBalancerIsFound) {
   EXPECT_EQ(plan.gateway_addresses(), Words{"127.0.0.1:8081"});
   EXPECT_EQ(plan.files.size(), 2U);
   EXPECT_EQ(make_plan(site(), {})->gateway_addresses(), Words{});
-  EXPECT_FALSE(
-      make_plan(host_with({"chat"}), {.no_gateway = true})->services.at(0).listen);
+  EXPECT_FALSE(make_plan(host_with({"chat"}), {.no_gateway = true})->services.at(0).listen);
 }
 
 TEST(SetupGateway, ListenIsSharedAndClientsGetAnAddressThatWorks) {

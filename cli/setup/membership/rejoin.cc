@@ -44,8 +44,7 @@ Status set_old_data_aside(const spec::MemberFile& member, const ordered_json& we
   FETTLE_TRY(const io::PeerNames ca, io::names_in(welcome.value("ca", "")));
   const auto own = io::TlsContext::load(member.tls_ca, member.tls_cert, member.tls_key);
   const bool same_ca = own && (*own)->ca().key == ca.key;
-  if (same_ca && !member.is_agent() && welcome.value("has_log", true))
-    return {};
+  if (same_ca && !member.is_agent() && welcome.value("has_log", true)) return {};
   Words names{"group.db*",
               "voters",
               "watches",

@@ -177,7 +177,8 @@ Result<std::string> bytes_of(const Question& question, const Reading& reading) {
   AppliedSpec applied{state.cluster, state.revision, state.spec};
   applied.spec.sources.clear();
   const auto asker = state.members.find(reading.snapshot.group.self);
-  const std::uint32_t supported = asker == state.members.end() ? core::kOldestMemberLevel : asker->second.level;
+  const std::uint32_t supported =
+      asker == state.members.end() ? core::kOldestMemberLevel : asker->second.level;
   return to_bytes(applied, std::min(supported, state.level));
 }
 

@@ -68,7 +68,8 @@ std::string unwatched_gateway_host(const core::State& state) {
   for (const core::ServiceSpec& service : state.spec.services) {
     if (service.traffic.kind != core::kGatewayKind) continue;
     for (const std::string& host : core::director_hosts(state, service)) {
-      const bool alerts = voters == 1 && has_role(host, core::MemberRole::Agent) && !state.lost.contains(host);
+      const bool alerts =
+          voters == 1 && has_role(host, core::MemberRole::Agent) && !state.lost.contains(host);
       if (alerts) return "";
       if (found.empty() && has_role(host, core::MemberRole::Voter)) found = host;
     }

@@ -147,7 +147,7 @@ async function roll(fleet, step) {
 async function assertRefuses(host, peers) {
   const lines = async () => (await host.journal()).split('\n').filter((line) => line.includes('link.outdated'));
   await eventually(async () => {
-    assert.match(await host.run('sh', '-c', 'fettle status 2>&1 || true'), new RegExp(STEP, 's'));
+    assert.match(await host.run('sh', '-c', `fettle ${host.name.startsWith('m') ? 'status' : 'members'} 2>&1 || true`), new RegExp(STEP, 's'));
     assert.deepStrictEqual((await lines()).map((line) => /peer=(\w+)/.exec(line)[1]).sort(), peers);
   }, 60000);
   for (const line of await lines()) assert.match(line, new RegExp(STEP));
