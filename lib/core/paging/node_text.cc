@@ -51,7 +51,7 @@ std::string failed_probe(const NodeState& node) {
 }
 
 /// A clause that can follow a colon: `connection refused`, `it answers slowly`.
-std::string cause_of(const State& state, const NodeState& node) {
+std::string cause_of(const NodeState& node) {
   if (!node.fault.text.empty()) return node.fault.text;
   if (is_convicted(node)) {
     return node.convicted == Conviction::Stalled ? "users' requests stall there"
@@ -71,7 +71,7 @@ std::string first_cause_of(const State& state, const Incident& incident) {
   const bool restarting = run != nullptr && !is_over(run->state) && run->origin == Origin::Repair;
   if (restarting && node.cause != incident.cause) return without_observers(incident.reason);
   const bool follows = restarting && is_death(node.cause) && !is_death(incident.cause);
-  return follows ? without_observers(incident.reason) : cause_of(state, node);
+  return follows ? without_observers(incident.reason) : cause_of(node);
 }
 
 /// What the newest run that moves traffic has met; empty: nothing.
@@ -145,7 +145,7 @@ std::string state_sentence(const State& state, const Incident& incident, const N
   if (node.busy && is_only && has_outage(state, node)) return "Its probes time out.";
   if (node.busy) return name + " is busy: its probes time out, but it responds to requests.";
   if (node.verdict == Verdict::Degraded) {
-    return name + " is degraded" + out + ": " + as_sentence(cause_of(state, node));
+    return name + " is degraded" + out + ": " + as_sentence(cause_of(node));
   }
   if (node.verdict == Verdict::Unknown) return name + " has no verdict yet.";
   return name + (traffic ? " responds again." : " responds again, but gets no traffic yet.");

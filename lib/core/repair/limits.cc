@@ -106,7 +106,7 @@ Hold too_many_out(const ServiceSpec& service, const Census::Others& others) {
               : others.who + " is out of traffic already, and at most " + most + " may be"};
 }
 
-Hold never_answered(const State& state, const std::string& name) {
+Hold never_answered(const std::string& name) {
   return {Rule::NeverAnswered, name +
                                    " has never been healthy with this address and these probes, "
                                    "and no request has failed there: the spec may be wrong"};
@@ -151,7 +151,7 @@ bool is_avoided(const State& state, const std::string& name) {
 void guard_capacity(const State& state, const ServiceSpec& service, const std::string& name,
                     const Census::Others& others, std::vector<Hold>& holds) {
   if (is_mistrusted(state, name, state.nodes.at(name)))
-    holds.push_back(never_answered(state, name));
+    holds.push_back(never_answered(name));
   if (others.able == 0) {
     holds.push_back({Rule::LastNode, name + " is the last node in service that may answer"});
     return;
@@ -222,7 +222,7 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
   const bool proof = seen || (node.proven && is_avoided(state, name));
   const bool silent = standing == Standing::Silent;
   if (!node.proven && !proof) {
-    holds.push_back(never_answered(state, name));
+    holds.push_back(never_answered(name));
   }
   if (others.in_service == 0 && !has_backup(state, service)) {
     holds.push_back({Rule::LastNode, name + " is the last node in service"});
