@@ -79,7 +79,7 @@ void RunningMember::renew() {
 
 /// It counts polls and not time, so that a pause of this process or of the host ends nothing.
 void RunningMember::poll() {
-  if (++polls_ == kListensWithin / kPollEvery && phase_ == Phase::Starting) {
+  if (std::cmp_equal(++polls_, kListensWithin / kPollEvery) && phase_ == Phase::Starting) {
     return events_.on_started(
         fail(Code::Timeout, (has_gateway_ ? "The gateway" : "fettled") +
                                 (" does not listen after " + core::to_string(kListensWithin)) +

@@ -153,6 +153,12 @@ inline bool says(const ToldStory::Message& message, const std::string& words) {
   return message.alert.text.find(words) != std::string::npos;
 }
 
+/// The words for a crash loop. An incident counts its crashes only from kGateShortAlerts on.
+inline std::string keeps_crashing(const std::string& subject, const std::string& count) {
+  const bool counted = EngineStory::level >= kGateShortAlerts;
+  return subject + (counted ? " keeps crashing: " : " keeps failing: ") + count;
+}
+
 /// The beginning of an alert about one of three nodes.
 inline std::string with_two_serving(const std::string& fault) {
   return "2 of 3 chat nodes still serve. " + fault;

@@ -14,7 +14,7 @@ namespace fettle::cli::setup {
 using core::StartLine;
 using core::UnitFile;
 using core::UnitFiles;
-using core::Variables;
+using Variables = core::UnitVariables;
 
 inline constexpr std::string_view kUnitFolder = "/etc/systemd/system/";
 /// It sorts after `override.conf`, which may reset `ExecStart=`.

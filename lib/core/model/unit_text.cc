@@ -125,12 +125,12 @@ std::map<char, std::string> specifiers_of(const std::string& unit) {
           {'L', "/var/log"}};
 }
 
-std::string variable_in(const Variables& variables, const std::string& name) {
+std::string variable_in(const UnitVariables& variables, const std::string& name) {
   return variables.contains(name) ? variables.at(name) : "";
 }
 
 /// Replaces `${NAME}` and `$$`. systemd leaves `${NAME:-default}` to a shell.
-std::string with_variables(std::string_view word, const Variables& variables) {
+std::string with_variables(std::string_view word, const UnitVariables& variables) {
   std::string text;
   while (!word.empty()) {
     const std::size_t end = word.find_first_of(":}");
@@ -202,7 +202,7 @@ Result<StartLine> start_line_of(const UnitFiles& unit) {
 }
 
 Result<std::vector<std::string>> expand_command(const StartLine& line, const std::string& unit,
-                                                const Variables& variables) {
+                                                const UnitVariables& variables) {
   std::vector<std::string> command;
   for (const std::string& written : unit_words(line.command)) {
     FETTLE_TRY(const std::string word, with_specifiers(written == "\\;" ? ";" : written, unit));
@@ -220,9 +220,9 @@ Result<std::vector<std::string>> expand_command(const StartLine& line, const std
   return command;
 }
 
-Variables variables_of(const UnitFiles& unit,
-                       const std::function<std::string(const std::string&)>& read_file) {
-  Variables variables;
+UnitVariables variables_of(const UnitFiles& unit,
+                           const std::function<std::string(const std::string&)>& read_file) {
+  UnitVariables variables;
   for (const UnitSetting& setting : settings_of(unit, "Environment")) {
     for (const std::string& word : unit_words(setting.value)) {
       const auto [name, value] = assignment_in(with_specifiers(word, unit.name).value_or(word));

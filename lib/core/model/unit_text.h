@@ -22,7 +22,7 @@
 
 namespace fettle::core {
 
-using Variables = std::map<std::string, std::string>;
+using UnitVariables = std::map<std::string, std::string>;
 
 struct UnitFile {
   std::string path;
@@ -65,10 +65,10 @@ Result<StartLine> start_line_of(const UnitFiles& unit);
 
 /// The arguments that systemd would pass.
 Result<std::vector<std::string>> expand_command(const StartLine& line, const std::string& unit,
-                                                const Variables& variables);
+                                                const UnitVariables& variables);
 
 /// What `Environment=` and `EnvironmentFile=` set. `read_file` returns nothing if it fails.
-Variables variables_of(const UnitFiles& unit,
-                       const std::function<std::string(const std::string&)>& read_file);
+UnitVariables variables_of(const UnitFiles& unit,
+                           const std::function<std::string(const std::string&)>& read_file);
 
 }  // namespace fettle::core

@@ -223,9 +223,7 @@ TEST(Outbox, AFaultThatEndedBeforeItsPageGotOutIsToldOnceWithItsBeginAndEnd) {
   story.live(hours(1));
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_EQ(story.heard[0].alert.status, AlertStatus::Resolved);
-  const State& state = story.engine.state();
-  const IncidentId main =
-      state.level >= kGateCauses ? *state.nodes.at("a").last_incident : state.outages.at("chat");
+  const IncidentId main = *story.node("a").last_incident;
   EXPECT_EQ(story.heard[0].alert.text,
             "chat responds again. The fault lasted 2 minutes (00:00 UTC to 00:02 UTC). More: "
             "fettle incidents " +

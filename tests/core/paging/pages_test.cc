@@ -229,7 +229,7 @@ TEST(CrashLoop, TheThirdCrashIsOnePageThenNoneUntilTheNodeHasServedTenMinutes) {
   story.live(seconds(5));
   ASSERT_EQ(story.heard.size(), 1U);
   EXPECT_TRUE(story.heard[0].alert.text.starts_with(
-      with_two_serving("a keeps crashing: 3 times in 4 minutes")))
+      with_two_serving(keeps_crashing("a", "3 times in 4 minutes"))))
       << story.heard[0];
   for (int i = 0; i < 20; ++i) {
     story.live(seconds(30));
@@ -279,7 +279,9 @@ TEST(CrashLoop, OfAServicesOnlyNodeIsToldTwiceThenOnceMoreAndThenNotUntilItHasSe
   story.begin();
   for (int i = 0; i < 20; ++i) crashes(story, "a", seconds(20), minutes(3));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], "and requests fail. It keeps crashing: 3 times in 2 minutes"));
+  const char* subject = EngineStory::level < kGateRestartInPlace ? "a" : "and requests fail. It";
+  EXPECT_TRUE(says(story.heard[0], keeps_crashing(subject, "3 times in 2 minutes")))
+      << story.heard[0];
   story.begin();
   story.live(minutes(10));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
@@ -302,7 +304,7 @@ TEST(CrashLoop, ACrashThatIsOverBeforeItsPageLeavesIsToldToo) {
   ToldStory story(three_nodes());
   for (int i = 0; i < 3; ++i) crashes(story, "a", std::chrono::milliseconds(500), minutes(3));
   ASSERT_EQ(story.heard.size(), 1U);
-  EXPECT_TRUE(says(story.heard[0], "a keeps crashing: 3 times"));
+  EXPECT_TRUE(says(story.heard[0], keeps_crashing("a", "3 times")));
 }
 
 TEST(Relapse, AFaultWithinTenMinutesOfServiceContinuesItsIncidentALaterOneIsAnother) {

@@ -188,7 +188,7 @@ TEST(Turn, OfANodeThatKeepsCrashingIsToldToo) {
   story.dies("a");
   story.live(minutes(1));
   ASSERT_EQ(story.heard.size(), 1U) << PrintToString(story.heard);
-  EXPECT_TRUE(says(story.heard[0], "a keeps crashing: 3 times")) << story.heard[0];
+  EXPECT_TRUE(says(story.heard[0], keeps_crashing("a", "3 times"))) << story.heard[0];
   EXPECT_TRUE(says(story.heard[0], "another alert if the repair fails.")) << story.heard[0];
   EXPECT_FALSE(says(story.heard[0], "when it has served")) << story.heard[0];
   story.ends(kRestartUnit, TaskState::Failed);
