@@ -13,7 +13,7 @@ namespace {
 Paths released() { return {.folder = "tests/releases/feeea63f/host_files/up", .name = "chat"}; }
 
 std::string added_in_070(const std::string& name) {
-  return io::read_file("tests/releases/0.7.0/host_files/" + name, 1U << 20U).value();
+  return io::read_file("tests/releases/63582a00/host_files/" + name, 1U << 20U).value();
 }
 
 }  // namespace

@@ -81,7 +81,7 @@ TEST(ReleasedFiles, OpenAlerts) {
 
 TEST(ReleasedFiles, GoodStarts) {
   const io::GoodStarts starts =
-      io::GoodStarts::parse(bytes_of("tests/releases/0.7.0/host_files/good-starts")).value();
+      io::GoodStarts::parse(bytes_of("tests/releases/63582a00/host_files/good-starts")).value();
   const io::StartRecord* start = starts.find("engine-8001", "engine.service");
   ASSERT_NE(start, nullptr);
   EXPECT_EQ(start->facts.at(io::StartRecord::kModel), "/opt/shared/tiny.gguf");

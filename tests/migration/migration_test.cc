@@ -1,4 +1,4 @@
-// The snapshots that the real 3e0b99c wrote (tests/releases/record_3e0b99c.js), whole and damaged.
+// The snapshots that the real 3e0b99c wrote, whole and damaged.
 #include <gtest/gtest.h>
 
 #include <algorithm>

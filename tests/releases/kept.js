@@ -17,8 +17,12 @@ function assertListKept(release, name, today) {
   assert.ok(gone.length === 0, `gone from ${name}.txt:\n${gone.join('\n')}`);
 }
 
+/** The numbers, times and addresses in a text, in sorted order. */
+const numbersIn = (text) => [...new Set(text.match(/\d+([.:]\d+)*/g))].sort();
+
 /**
  * What `today` lacks of `recorded`, a line each. Objects may gain keys, and lists items anywhere.
+ * A replay words each alert anew, so an alert in a timeline must keep only its numbers.
  * @param {any} recorded
  * @param {any} today
  * @returns {string[]}
@@ -32,6 +36,9 @@ function lost(recorded, today, at = '') {
       next += found + 1;
       return losses.sort((a, b) => a.length - b.length)[0] ?? [`${at}[${i}] is gone`];
     });
+  }
+  if (recorded?.what === 'alert.queued' && typeof recorded.reason === 'string' && today?.what === recorded.what) {
+    return lost({ ...recorded, reason: numbersIn(recorded.reason) }, { ...today, reason: numbersIn(today.reason) }, at);
   }
   if (recorded instanceof Object && today instanceof Object && Array.isArray(recorded) === Array.isArray(today)) {
     return Object.keys(recorded).flatMap((key) => lost(recorded[key], today[key], `${at}.${key}`));

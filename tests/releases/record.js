@@ -1,5 +1,6 @@
 // Records what the programs in FETTLE_BIN_DIR write and offer, into a new folder beside this file.
 // Usage: isolated.sh node record.js NAME ETC, where ETC is the folder etc/ of that release.
+// With --long-log in place of ETC, it adds only the long log to the folder NAME.
 'use strict';
 
 const assert = require('node:assert');
@@ -7,10 +8,11 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { Scene } = require('../support/js/scene.js');
 const { LIST, surveyGateway } = require('./gateway.js');
+const { LONG_LOG, recordLongLog } = require('./long_log.js');
 const { siteOf, startAndSettle } = require('./opened.js');
 const { Site, FOLDER } = require('./site.js');
 const survey = require('./survey.js');
-const { recordUp } = require('./up.js');
+const { UP, recordUp } = require('./up.js');
 
 const FILLER_BYTES = 250000;
 const FILLER_WRITES = 70; // a little more than the 16 MiB after which the log is compacted
@@ -102,9 +104,14 @@ async function record(release, etc) {
     fs.copyFileSync(stateFile, path.join(release, LIST));
     list('gateway', offered);
   });
-  await Scene.play((scene) => recordUp(scene, release));
+  await Scene.play((scene) => recordUp(scene, path.join(release, UP)));
 }
 
-const [name, etc] = process.argv.slice(2);
-assert.ok(name && etc, 'usage: isolated.sh node record.js NAME ETC');
-record(path.join(__dirname, name), etc);
+async function main(name, etc) {
+  assert.ok(name && etc, 'usage: isolated.sh node record.js NAME ETC|--long-log');
+  const release = path.join(__dirname, name);
+  if (etc !== '--long-log') await record(release, etc);
+  await Scene.play((scene) => recordLongLog(scene, path.join(release, LONG_LOG)));
+}
+
+main(...process.argv.slice(2));

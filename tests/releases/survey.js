@@ -133,17 +133,6 @@ async function memberKeys(scene, at = '', around = (inner) => inner) {
   return sorted(lines);
 }
 
-/** Of these keys at the top of a member file, those that are accepted. Errors name no deprecated one. */
-async function acceptedMemberKeys(scene, keys) {
-  const lines = [];
-  for (const key of keys) {
-    const file = scene.write('keys.yaml', `${key}: gpu1\n`);
-    await runToEnd(FETTLE, ['validate', '-f', file]).then(
-      () => lines.push(`.${key}`), (error) => console.error(error.message));
-  }
-  return lines;
-}
-
 /** The example files in `etc` that `fettle validate` accepts; a playbook goes with its site. */
 async function examples(etc) {
   const lines = [];
@@ -218,4 +207,4 @@ async function state(site) {
   return answers;
 }
 
-module.exports = { acceptedMemberKeys, api, commands, examples, memberKeys, metrics, specKeys, state, webhook };
+module.exports = { api, commands, examples, memberKeys, metrics, specKeys, state, webhook };

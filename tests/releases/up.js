@@ -18,14 +18,18 @@ const survey = require('./survey.js');
 
 const UP = 'up';
 const KEPT = `${FOLDER}/state/fettle/chat`;
+/** While this file exists, each start of the engine fails. */
 const AWAY = `${FOLDER}/away`;
+/** While this file exists, the engine takes 8 s to start. */
+const SLOW = `${FOLDER}/slow`;
 const PORTS = { gateway: 8080, ui: 7777 };
 const WAIT_MS = 90000;
 /** For 10 minutes of the log's time, the next start would reopen the incident and change its fields. */
 const RELAPSE_MS = 610000;
 const LAYOUT = {
   files: {
-    start: `[ -e ${AWAY} ] && exit 1; echo $$ >${FOLDER}/pid; exec "${process.execPath}" "${ENGINE_PROGRAM}" $1\n`,
+    start: `[ -e ${AWAY} ] && exit 1; [ -e ${SLOW} ] && sleep 8
+echo $$ >${FOLDER}/pid; exec "${process.execPath}" "${ENGINE_PROGRAM}" $1\n`,
     'own.yaml': 'version: 2\nprobes: [{name: own, kind: http, path: /health}]\n',
   },
 };
@@ -46,6 +50,8 @@ async function startUp(site, ...options) {
   await untilAnswers(site.scene.bus, 'fettled is ready', WAIT_MS, { socketPath: site.socket, path: '/readyz' });
 }
 
+const stopUp = (site) => site.scene.processes.kill('up', 'SIGTERM').exit;
+const signalEngine = (signal) => process.kill(Number(fs.readFileSync(`${FOLDER}/pid`, 'utf8')), signal);
 const untilHealthy = (site) => site.until('/v1/nodes', ({ nodes }) => nodes[0]?.verdict === 'healthy', WAIT_MS);
 const chat = (site) => new Request(site.scene.bus, { port: PORTS.gateway, prompt: 'Hello', tokens: 5 });
 
@@ -67,12 +73,8 @@ async function counts(site) {
   return { requests: byRequests.requests, outages: byTime.outages, down_ms: byTime.down_ms };
 }
 
-/**
- * Serves requests, repairs a crash, and ends as at a restart of its unit.
- * @param {import('../support/js/scene.js').Scene} scene
- * @param {string} release its folder
- */
-async function recordUp(scene, release) {
+/** Starts `fettle up` on an empty folder, and waits until it has counted a request. */
+async function beginRecording(scene) {
   const site = await prepare(scene);
   await startUp(site, '--ui-port', String(PORTS.ui));
   await untilHealthy(site);
@@ -81,24 +83,38 @@ async function recordUp(scene, release) {
     await assertServed(site, chat(site));
     assert.ok((await counts(site)).requests > 0, 'no request is counted');
   }, 2 * WAIT_MS);
-  process.kill(Number(fs.readFileSync(`${FOLDER}/pid`, 'utf8')), 'SIGKILL');
-  await site.until('/v1/incidents', ({ incidents }) => incidents.some((one) => one.node && one.resolved_at), WAIT_MS);
+  return site;
+}
+
+/** Stops `fettle up` as a restart of its unit does, and writes its folder and its history to `recording`. */
+async function endRecording(site, recording) {
   await site.untilNoRunIsOpen();
   await pause(RELAPSE_MS);
   await site.fettle('kv', 'put', 'early', '"kept"');
-  const recording = { history: await history(site), counts: await counts(site) };
-  await scene.processes.kill('up', 'SIGTERM').exit;
-  const folder = path.join(release, UP);
-  fs.mkdirSync(folder);
-  site.packData(path.join(folder, 'folder'), KEPT);
-  fs.writeFileSync(path.join(folder, 'recording.json'), `${JSON.stringify({ ended_at: new Date(), ...recording }, null, 1)}\n`);
+  const shown = { history: await history(site), counts: await counts(site) };
+  await stopUp(site);
+  fs.mkdirSync(recording);
+  site.packData(path.join(recording, 'folder'), KEPT);
+  fs.writeFileSync(path.join(recording, 'recording.json'), `${JSON.stringify({ ended_at: new Date(), ...shown }, null, 1)}\n`);
 }
 
-/** The site with the release's folder, a minute after the recording. */
-async function reopen(scene, release) {
-  const recording = readJson(path.join(release, UP), 'recording.json');
+/**
+ * Serves requests, and repairs a crash.
+ * @param {import('../support/js/scene.js').Scene} scene
+ * @param {string} recording the folder to make
+ */
+async function recordUp(scene, recording) {
+  const site = await beginRecording(scene);
+  signalEngine('SIGKILL');
+  await site.until('/v1/incidents', ({ incidents }) => incidents.some((one) => one.node && one.resolved_at), WAIT_MS);
+  await endRecording(site, recording);
+}
+
+/** The site with the recorded folder, a minute after the recording. */
+async function reopen(scene, folder) {
+  const recording = readJson(folder, 'recording.json');
   const site = await prepare(scene);
-  site.unpackData(path.join(release, UP, 'folder'), KEPT);
+  site.unpackData(path.join(folder, 'folder'), KEPT);
   site.setClock(Date.parse(recording.ended_at) + LATER_MS);
   return { site, recording };
 }
@@ -106,10 +122,10 @@ async function reopen(scene, release) {
 /**
  * The host has another name, after which a new node would be named.
  * @param {import('../support/js/scene.js').Scene} scene
- * @param {string} release its folder
+ * @param {string} folder of the recording
  */
-async function assertUpKeepsHistory(scene, release) {
-  const { site, recording } = await reopen(scene, release);
+async function assertUpKeepsHistory(scene, folder) {
+  const { site, recording } = await reopen(scene, folder);
   await runToEnd('hostname', ['gpu2']);
   scene.atEnd(() => runToEnd('hostname', ['gpu1']));
   await startUp(site);
@@ -126,10 +142,10 @@ async function assertUpKeepsHistory(scene, release) {
 /**
  * The failing start of a command that has never served would end `fettle up`.
  * @param {import('../support/js/scene.js').Scene} scene
- * @param {string} release its folder
+ * @param {string} folder of the recording
  */
-async function assertUpKeepsTrying(scene, release) {
-  const { site } = await reopen(scene, release);
+async function assertUpKeepsTrying(scene, folder) {
+  const { site } = await reopen(scene, folder);
   fs.writeFileSync(AWAY, '');
   await startUp(site);
   await site.until('/v1/nodes', ({ nodes }) => nodes[0]?.verdict === 'down', WAIT_MS);
@@ -138,4 +154,7 @@ async function assertUpKeepsTrying(scene, release) {
   await assertServed(site, held);
 }
 
-module.exports = { UP, assertUpKeepsHistory, assertUpKeepsTrying, recordUp };
+module.exports = {
+  AWAY, KEPT, RELAPSE_MS, SLOW, UP, WAIT_MS, assertServed, assertUpKeepsHistory, assertUpKeepsTrying, beginRecording, chat,
+  endRecording, recordUp, reopen, signalEngine, startUp, stopUp, untilHealthy,
+};

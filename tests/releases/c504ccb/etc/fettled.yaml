@@ -1,4 +1,0 @@
-# The smallest member file: one member, alone. Copy to /etc/fettle/fettled.yaml.
-spec: [/etc/fettle/conf.d/*.yaml]
-# What any leader may do on this host; what is not listed is refused here.
-allow: {haproxy: [/run/haproxy/admin.sock]}
