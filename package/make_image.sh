@@ -30,10 +30,7 @@ add_records() {
 # add_library PATH: with all that it needs. Prints a pattern for each file, which dpkg knows under /lib
 # or under /usr/lib.
 add_library() {
-  local file
-  # Ask dpkg first: the soname's link may lead to a newer file, such as the libstdc++ of a GCC that was installed by hand.
-  file=$(dpkg-query --root="$sysroot/" --search {,/usr}"$1.*" 2>/dev/null | sed -n '1s/.*: //p') || true
-  file=$sysroot${file:-$1}
+  local file=$sysroot$1
   [ -e "$file" ] || file=$sysroot/usr$1
   install -D "$file" "$root$1"
   echo "*$libraries/$(basename "$(realpath "$file")")"

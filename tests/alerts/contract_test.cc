@@ -42,7 +42,7 @@ TEST_P(ReceiverContract, AnswersOnceHoweverTheReceiverBehaves) {
         heard_once<Receipt>(loop_, [&](auto done) { one->deliver(message_, std::move(done)); });
     EXPECT_NE(receipt.result, core::DeliveryResult::Delivered);
     EXPECT_FALSE(receipt.reason.empty());
-    heard_once<Status>(loop_, [&](auto done) { one->look(std::move(done)); });
+    std::ignore = heard_once<Status>(loop_, [&](auto done) { one->look(std::move(done)); });
   }
 }
 

@@ -48,13 +48,14 @@ TEST_P(DirectorContract, AnswersOnceHoweverTheDirectorBehaves) {
     const BadServer server = server_that(treat);
     const auto one = director(server);
     for (int i = 0; i < 2; ++i) {  // and once more, from where the first one left it
-      heard_once<Result<Survey>>(
+      std::ignore = heard_once<Result<Survey>>(
           loop_, [&](auto done) { one->survey(true, kContractTime, std::move(done)); });
-      heard_once<Status>(loop_, [&](auto done) {
+      std::ignore = heard_once<Status>(loop_, [&](auto done) {
         one->set("some", {ServerAdmin::Maint}, kContractTime, std::move(done));
       });
       if (!GetParam().can.ends) continue;
-      heard_once<Status>(loop_, [&](auto done) { one->end_requests("some", kContractTime, done); });
+      std::ignore = heard_once<Status>(
+          loop_, [&](auto done) { one->end_requests("some", kContractTime, done); });
     }
   }
 }

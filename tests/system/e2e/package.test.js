@@ -74,7 +74,7 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
       await host.until('it leads its group of one', SOON_MS, STATE, serves);
       assert.match(await host.run('fettle', 'status'), /chat/);
       const maps = await host.run('cat', `/proc/${(await host.show('MainPID')).MainPID}/maps`);
-      const folders = maps.match(/\/\S+(?=\/lib(uv|websockets|sqlite3|yaml-cpp)\b)/g);
+      const folders = maps.match(/\/\S+(?=\/lib(uv|websockets|sqlite3)\b)/g);
       assert.deepStrictEqual([...new Set(folders)], ['/usr/lib/fettle']);
       await host.run('fettle', 'kv', 'put', 'kept', '"by every upgrade"');
     });

@@ -152,7 +152,7 @@ TEST(IdleNode, AReportFromBeforeTheIdlenessMayBeAboutAResponseThatIsOver) {
 }
 
 TEST(IdleNode, WithoutACanaryOrCountersItMayWaitForARemoteService) {
-  for (const auto [longest, limit] : {std::pair(1, 121), std::pair(60, 301)}) {
+  for (const auto& [longest, limit] : {std::pair(1, 121), std::pair(60, 301)}) {
     Engine engine;
     engine.rule.watch({.hangs = {.has_canary = false}});
     engine.now.requests_wait = true;
@@ -410,8 +410,9 @@ TEST(StartActivity, ItIsIdleAMinuteAfterItsLastWork) {
 TEST(StartActivity, AnyOneSignOfWorkKeepsItFromBeingIdle) {
   const std::map<std::string, Each> signs{
       {"a little CPU", [](auto& one, int) { one.cpu += milliseconds(2); }},
-      {"a log line now and then", [](auto& one, int at) { one.io = at / 55; }},
-      {"page faults", [](auto& one, int at) { one.disk_reads += at % 55 == 0 ? 1 : 0; }},
+      {"a log line now and then",
+       [](auto& one, int at) { one.io = static_cast<std::uint64_t>(at / 55); }},
+      {"page faults", [](auto& one, int at) { one.disk_reads += at % 55 == 0 ? 1U : 0U; }},
       {"a wait for a disk", [](auto& one, int) { one.waits_for_disk = true; }},
       {"a wait for a core", [](auto& one, int) { one.runnable = true; }},
       {"the GPU", [](auto& one, int) { one.gpu = GpuUse::Busy; }},

@@ -42,7 +42,7 @@ class SlowNode : public ::testing::Test {
       }
       pass(token * kTokens, 1);  // the unstreamed request
       sample.latency = now - sample.at;
-      (sample.outcome == Outcome::Timeout ? sample.partial : sample.readings) = {
+      (sample.outcome == Outcome::Timeout ? sample.partial : sample.readings) = Values{
           {"ttft", queue + token}, {"tpot", token}, {"tokens", double{kTokens}}, {"model", model}};
       see(kCanary, sample);
       for (int i = 0; i < 10; ++i) pass(1s, 0);
