@@ -67,7 +67,9 @@ void expect_sound_message(const std::string& bytes) {
       ASSERT_EQ(data["index"], open.size());
       open.push_back(true);
     }
-    if (data.contains("index")) ASSERT_TRUE(open.at(data["index"])) << event;
+    if (data.contains("index")) {
+      ASSERT_TRUE(open.at(data["index"])) << event;
+    }
     if (data["type"] == "content_block_stop") open.at(data["index"]) = false;
   }
   EXPECT_EQ(starts, 1);
@@ -82,12 +84,16 @@ void expect_sound_response(const std::string& bytes) {
   int sequence = 0;
   for (const std::string& event : events) {
     Json& data = data_of(event);
-    if (data.contains("sequence_number")) ASSERT_EQ(data["sequence_number"], sequence++);
+    if (data.contains("sequence_number")) {
+      ASSERT_EQ(data["sequence_number"], sequence++);
+    }
     const std::string id = data.contains("item") ? id_of(data["item"]) : data.value("item_id", "");
     if (id.empty()) continue;
     if (data["type"] == "response.output_item.added") open[ids.emplace_back(id)];
     ASSERT_TRUE(open.contains(id)) << event;
-    if (data.contains("output_index")) ASSERT_EQ(ids.at(data["output_index"]), id);
+    if (data.contains("output_index")) {
+      ASSERT_EQ(ids.at(data["output_index"]), id);
+    }
     open[id] += string_in(data["delta"]);
     if (data["type"] != "response.output_item.done") continue;
     EXPECT_TRUE(data["item"].dump().contains(Json(open[id]).dump())) << event;
@@ -154,7 +160,9 @@ struct CutTurn {
     std::size_t given = sent.reasoning.size() + sent.text.size();
     for (std::size_t i = 0; i < std::min(cut, events.size()); ++i) {
       const std::size_t size = script.views[i].reasoning.size() + script.views[i].text.size();
-      if (size == 0 || given == 0) ASSERT_NE(answer.take(events[i], got), EventIs::Unfit);
+      if (size == 0 || given == 0) {
+        ASSERT_NE(answer.take(events[i], got), EventIs::Unfit);
+      }
       given -= std::min(given, size);
     }
   }

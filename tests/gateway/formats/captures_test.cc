@@ -101,13 +101,19 @@ void expect_whole_after_every_cut(const std::string& name, Api api) {
     const Seen seen(capture.framing, got_with_cut(capture, cut, uncut.completion_tokens));
     EXPECT_EQ(seen.text, uncut.text);
     // llama.cpp and Ollama change `created` within a stream themselves.
-    if (cut > 0) EXPECT_TRUE(std::ranges::includes(uncut.identities, seen.identities));
+    if (cut > 0) {
+      EXPECT_TRUE(std::ranges::includes(uncut.identities, seen.identities));
+    }
     EXPECT_EQ(seen.finishes, uncut.finishes);
     EXPECT_EQ(seen.ends, 1);
     EXPECT_EQ(seen.completion_tokens, uncut.completion_tokens);
-    if (uncut.roles == 1) EXPECT_EQ(seen.roles, 1);
+    if (uncut.roles == 1) {
+      EXPECT_EQ(seen.roles, 1);
+    }
     // Without any response that has usage, the prompt is estimated.
-    if (cut < 10) EXPECT_EQ(seen.prompt_tokens, uncut.prompt_tokens);
+    if (cut < 10) {
+      EXPECT_EQ(seen.prompt_tokens, uncut.prompt_tokens);
+    }
   }
 }
 

@@ -179,7 +179,9 @@ TEST(ProofOfContinuation, SoIsSlowReasoningAndChatCountsOnlyAfterIt) {
   for (int i = 0; i < 50 && proof.next().value().path.contains("chat"); ++i) {
     const Json body = Json::parse(proof.next()->body);
     const bool is_long = body["max_tokens"] == 768;
-    if (is_long) EXPECT_FALSE(continues_chat(proof.result()));
+    if (is_long) {
+      EXPECT_FALSE(continues_chat(proof.result()));
+    }
     proof.responded(is_long ? Proof::kTooSlow : 200, "text/event-stream", *engine.respond(body));
   }
   EXPECT_TRUE(continues_chat(proof.result()));
