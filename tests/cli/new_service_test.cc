@@ -87,7 +87,7 @@ TEST(NewService, InPlaceHasAllOfTheEnginesAddressesAndPassesAllPaths) {
 TEST(NewService, SetupSendsPromptsToAnUnknownEngineOnlyBehindTheGatewayAndNeverToAProxy) {
   const Identity unknown = identify({{"/v1/models", kOneModel}});
   EXPECT_TRUE(has_canary(by_setup(unknown, {.gateway = ""})));
-  EXPECT_FALSE(has_canary(by_setup(unknown, {})));
+  EXPECT_FALSE(has_canary(by_setup(unknown, {.no_gateway = true})));
   const Identity proxy =
       identify({{"/v1/models", kOneModel}, {kLiteLlmHealth, {200, "I'm alive"}}});
   EXPECT_FALSE(has_canary(by_setup(proxy, {.gateway = ""})));
