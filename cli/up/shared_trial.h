@@ -81,7 +81,7 @@ class SharedTrial {
   [[nodiscard]] Launch load(std::size_t slot) const;
   bool advance(Phase from, Phase to);
 
-  std::atomic<State> state_;
+  std::atomic<State> state_{State{.phase = Phase::None, .good = 0}};
   std::atomic<bool> has_failure_ = false;
   std::array<char, kFailureBytesMax + 1> failure_{};
   std::array<Slot, 2> slots_;

@@ -33,7 +33,7 @@ void add_secret_names(const core::Spec& spec, ordered_json& reply) {
 core::ServerTraits traits_in(const ordered_json& server) {
   return {.engine = server.value("engine", ""),
           .model = server.value("model", ""),
-          .health_path = server.at("health_path"),
+          .health_path = server.value("health_path", core::ServerTraits{}.health_path),
           .has_short_model_list = server.value("has_short_model_list", false),
           .has_own_api = server.value("has_own_api", false),
           .is_proxy = server.value("is_proxy", false),
@@ -57,11 +57,6 @@ Result<core::HostOffer> offer_in(const HostRequest& request) {
       const auto address = core::parse_address(one.value("address", ""));
       if (!address || one.dump().size() > kTextBytesMax) {
         return fail(Code::Invalid, "a server needs an `address` as HOST:PORT, in at most 1 KiB");
-      }
-      if (!one.contains("health_path")) {
-        return fail(Code::Invalid,
-                    "a server needs a `health_path`. If this host's release is older than 0.7.0, "
-                    "it cannot join: upgrade it first");
       }
       offer.servers.push_back(
           {.address = *address,

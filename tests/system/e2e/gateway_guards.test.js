@@ -238,7 +238,7 @@ describe('with no server left', { concurrency: 4 }, () => {
     await client.isAnswer('one');
   });
 
-  story('a request that has waited in vain gets 503, or an error event', { servers: 'a', keys: { wait_us: 500000 } }, async (site) => {
+  story('a request that has waited in vain gets 503, or an error event', { servers: 'a', keys: { wait_us: 500000, wait_is_fixed: true } }, async (site) => {
     await site.suspect({ recovering: true });
     const [begun] = await site.stream(['1']);
     await kill(site, 'a');

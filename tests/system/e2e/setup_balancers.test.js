@@ -335,7 +335,7 @@ test('containers are found by their published ports, at both default sockets', O
     assert.deepStrictEqual(await containersFound(), ['127.0.0.1:8101 llm/chat', '127.0.0.1:8102 plain']);
     await accept();
     assert.match(read(SPEC), /\{name: chat, address: "127.0.0.1:8101", host: \S+, container: llm\/chat\}/);
-    assert.match(read(MEMBER), /\nallow:\n.*\n {2}containers: \[plain, llm\/chat\]\n$/);
+    assert.match(read(MEMBER), /\nallow:\n.*\n {2}gateway: .*\n.*\n {2}containers: \[plain, llm\/chat\]\n$/);
     assert.doesNotMatch(read(MEMBER), /container_socket/);
 
     podman.push(container('llm-chat-2', (one) => {

@@ -10,7 +10,7 @@
 namespace fettle::core {
 namespace {
 
-int load_class(double load) { return int(std::bit_width(std::uint64_t(load))); }
+int load_class(double load) { return std::bit_width(std::uint64_t(load)); }
 
 /// The entries of one kind of work, from the lowest load on.
 auto of_kind(const auto& entries, const Work& kind) {
@@ -22,7 +22,7 @@ auto of_kind(const auto& entries, const Work& kind) {
 
 Timing timing_of(const EndedRequest& request, Time ended) {
   return {.of = {request.streamed ? Work::StreamedResponse : Work::Response, request.kind,
-                 int(std::bit_width(request.bytes)) / 2},
+                 std::bit_width(request.bytes) / 2},
           .began = ended - request.took,
           .took = request.took};
 }
