@@ -103,7 +103,7 @@ TEST_F(Email, MailsOfOneCauseStandTogether) {
 TEST_F(Email, IsDatedNowInUtc) {
   const MailServer server({});
   ASSERT_EQ(send(server, down_).result, DeliveryResult::Delivered);
-  const std::string date = header(server.mail(), "Date");
+  const std::string date = header("\n" + server.mail(), "Date");
   std::tm sent{};
   EXPECT_STREQ(strptime(date.c_str(), "%a, %d %b %Y %H:%M:%S", &sent), " +0000") << date;
   EXPECT_LT(std::abs(timegm(&sent) - std::time(nullptr)), 600) << date;

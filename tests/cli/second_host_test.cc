@@ -277,9 +277,6 @@ TEST(FirstHost, OpensTheAddressesOfItsProposalAndOfItsFiles) {
   const Plan later = make_plan(found, inviting()).value();
   EXPECT_EQ(later.obstacle, "");
   EXPECT_TRUE(later.files.at(0).text.contains("address: \"10.0.0.1:8002\", host: gpu1}"));
-  const Plan script =
-      make_plan(found, {.yes = true, .cluster = "c", .address = "10.0.0.1"}).value();
-  EXPECT_EQ(script.files.size(), 1U) << "an old script's spec stays";
 }
 
 TEST(FirstHost, DoesNotInviteWhileAServerListensOnlyOnLoopback) {

@@ -87,7 +87,7 @@ TEST(SetupGateway, SaysNothingOfAHaproxyThatHasNoneOfItsServers) {
   Found used = site();
   unused.socket_notes = used.socket_notes = {note};
   EXPECT_FALSE(has(make_plan(unused, {.gateway = ""}).value().notes, note));
-  EXPECT_TRUE(has(make_plan(unused, {}).value().notes, note));
+  EXPECT_TRUE(has(make_plan(unused, {.no_gateway = true}).value().notes, note));
   EXPECT_TRUE(has(make_plan(used, {.gateway = ""}).value().notes, note));
 }
 

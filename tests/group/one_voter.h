@@ -39,7 +39,7 @@ class OneVoter final : public Host, public Network {
     return {.cluster = config.cluster,
             .founders = links().hello().founders,
             .address = {hosts.contains(peer) ? hosts.at(peer) : peer, 7701},
-            .facts = {.name = peer, .incarnation = "i-" + peer}};
+            .facts = {.name = peer, .incarnation = "i-" + peer, .level = core::kEngineLevel}};
   }
   /// From now on the peer grants every vote and takes every entry.
   void is_followed_by(const std::string& peer) {
@@ -53,7 +53,7 @@ class OneVoter final : public Host, public Network {
     links().on_down(peer);
   }
 
-  Config config{.facts = {.name = "m1", .incarnation = "i-m1"},
+  Config config{.facts = {.name = "m1", .incarnation = "i-m1", .level = core::kEngineLevel},
                 .cluster = "test",
                 .address = {"m1", 7701},
                 .spec = core::story_spec({"a", "b"})};

@@ -88,6 +88,7 @@ TEST(Migration, TheSpecIsWhatItsFilesSayTodayWithTheOldDefaults) {
   std::erase_if(parsed.services[0].probes, [](const core::ProbeSpec& one) {
     return one.name != "ready" && one.name != "port";
   });
+  std::ranges::reverse(parsed.services[0].probes);  // the engine's `port` comes first today
   EXPECT_EQ(parsed.services[0].builtin, core::BuiltIn::Isolate);
   parsed.services[0].builtin = core::BuiltIn::Restart;  // the same, for nodes without a unit
   parsed.playbooks[0].steps[3].timeout = std::chrono::seconds(30);  // of wait.healthy

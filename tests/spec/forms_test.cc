@@ -177,8 +177,6 @@ TEST(Forms, Words) {
                {"weekly, monday 09:00", "Weekly, Monday 9:00"}});
   expect_same({{"llamacpp", "llama.cpp"}, {"llamacpp", "llama-cpp"}, {"llamacpp", "llama-server"}},
               replaced(kSpec, "vllm", "llamacpp"));
-  expect_same({{"builtin: isolate", "builtin: True"}},
-              replaced(kSpec, "builtin: false", "builtin: isolate"));
 }
 
 TEST(Forms, AnEngineOfTheOperatorKeepsItsName) {

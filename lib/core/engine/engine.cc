@@ -377,7 +377,7 @@ void Engine::hash_if_due(Index before, Applied& applied) {
   if (before.value / bounds_.hash_every == index.value / bounds_.hash_every) return;
   const std::uint64_t hash = digest();
   expect_hashes(state_, index);
-  // Earlier releases hash the sentences of level 1 too, so their hashes and ours cannot be compared.
+  // Earlier releases hash the sentences of level 1 too, so their hashes would differ from ours.
   if (state_.level < kGateFreeWording) return;
   hashes_.emplace(index, hash);
   if (hashes_.size() > kHashesKept) hashes_.erase(hashes_.begin());

@@ -134,6 +134,17 @@ TEST(Level, MixedVersionsHoldEqualStatesUntilTheGroupIsRaised) {
   EXPECT_FALSE(both(command::RaiseLevel{kNewer}));
 }
 
+TEST(Level, OneNeitherReportsAHashNorStopsAtThatOfAnEarlierRelease) {
+  EngineStory story(story_spec({"a"}), {"m1"}, 1);
+  const Index hashed{Bounds{}.hash_every};
+  story.index = hashed.value - 1;
+  story.tell(command::Wake{});
+  EXPECT_TRUE(story.effects_of<effect::HashDue>().empty());
+  const LogEntry logged{.command = command::StateHash{"m1", hashed, 1}};
+  EXPECT_FALSE(story.engine.apply(Index{hashed.value + 1}, logged).halt);
+  EXPECT_EQ(story.engine.state().hashes.at(hashed).at("m1"), 1U);
+}
+
 TEST(Level, AFieldOfALaterLevelIsLeftOutBelowIt) {
   Spec spec = story_spec({"a"});
   const std::string without = encode(spec, 1);
