@@ -88,7 +88,10 @@ TEST(Migration, TheSpecIsWhatItsFilesSayTodayWithTheOldDefaults) {
   std::erase_if(parsed.services[0].probes, [](const core::ProbeSpec& one) {
     return one.name != "ready" && one.name != "port";
   });
-  std::ranges::reverse(parsed.services[0].probes);  // the engine's `port` comes first today
+  // `port` is the engine's today, so it comes first and has the engine's timing.
+  std::ranges::reverse(parsed.services[0].probes);
+  parsed.services[0].probes.at(1).timeout = core::ProbeSpec{}.timeout;
+  parsed.services[0].probes.at(1).fall = core::ProbeSpec{}.fall;
   EXPECT_EQ(parsed.services[0].builtin, core::BuiltIn::Isolate);
   parsed.services[0].builtin = core::BuiltIn::Restart;  // the same, for nodes without a unit
   parsed.playbooks[0].steps[3].timeout = std::chrono::seconds(30);  // of wait.healthy
