@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Fails if a program or library needs more than libraries.txt promises: another library of the host,
-# or a newer symbol version. The given files may need each other. Usage: check_libraries.sh FILE…
+# a newer symbol version, or a folder of the machine that built it. The given files may need each other.
+# Usage: check_libraries.sh FILE…
 set -euo pipefail
 export LC_ALL=C
 
@@ -28,6 +29,10 @@ needs_of() {
 
 code=0
 for file in "$@"; do
+  if objdump -p "$file" | grep -E '^ *R(UN)?PATH +(.*:)?/' >&2; then
+    echo "$file looks for libraries in a fixed folder" >&2
+    code=1
+  fi
   needs=$(needs_of "$file")
   while read -r soname version; do
     [[ ! -v shipped[$soname] ]] || continue

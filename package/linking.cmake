@@ -48,15 +48,23 @@ add_custom_target(private_libraries VERBATIM
   COMMAND ${CMAKE_COMMAND} -E make_directory ${FETTLE_PRIVATE_DIR}
   COMMAND ${CMAKE_COMMAND} -E copy_if_different ${FETTLE_PRIVATE_ORIGINALS} ${FETTLE_PRIVATE_DIR})
 
+# The programs bring their own libstdc++, unless a sanitizer must intercept the shared one.
+if(NOT FETTLE_SANITIZE)
+  set(FETTLE_RUNTIME_OPTIONS -static-libstdc++ -static-libgcc)
+  # conda-forge's GCC adds its own folder to the RUNPATH. Its built-in specs do not.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    execute_process(COMMAND ${CMAKE_CXX_COMPILER} -dumpspecs OUTPUT_FILE ${CMAKE_BINARY_DIR}/builtin.specs
+      COMMAND_ERROR_IS_FATAL ANY)
+    list(APPEND FETTLE_RUNTIME_OPTIONS -specs=${CMAKE_BINARY_DIR}/builtin.specs)
+  endif()
+endif()
+
 # fettle_portable(TARGET ...): programs that are installed.
 function(fettle_portable)
   foreach(program IN LISTS ARGN)
     add_dependencies(${program} private_libraries)
     target_link_libraries(${program} PRIVATE link_shims)
-    target_link_options(${program} PRIVATE -Wl,--export-dynamic-symbol=lws_plugins_init)
-    if(NOT FETTLE_SANITIZE) # the sanitizers intercept functions of the shared library
-      target_link_options(${program} PRIVATE -static-libstdc++ -static-libgcc)
-    endif()
+    target_link_options(${program} PRIVATE -Wl,--export-dynamic-symbol=lws_plugins_init ${FETTLE_RUNTIME_OPTIONS})
     set_target_properties(${program} PROPERTIES BUILD_WITH_INSTALL_RPATH ON
       INSTALL_RPATH "$ORIGIN/../${FETTLE_PRIVATE_DIR}")
   endforeach()
