@@ -47,6 +47,7 @@ target_compile_options(fettle_options INTERFACE -fmacro-prefix-map=${CMAKE_SOURC
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(fettle_options INTERFACE -fpch-preprocess # the compiler cache needs it
     --param=ggc-min-heapsize=1500000 # KiB that the compiler may take before it spends time on collecting garbage
+    -Wno-maybe-uninitialized -Wno-free-nonheap-object # the optimiser sees these in libstdc++'s own code
     $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage> # it takes files compiled together for headers
     $<$<COMPILE_LANGUAGE:CXX>:-Wno-dangling-reference>) # it reports each lookup whose key is a temporary
 endif()

@@ -37,11 +37,11 @@ class Engine {
         mmap(nullptr, kBytes, PROT_READ, MAP_SHARED, file, 0);
         close(file);
       }
-      static_cast<void>(write(ready[1], "!", 1));
+      std::ignore = write(ready[1], "!", 1);
       while (true) pause();
     }
     char said = 0;
-    static_cast<void>(read(ready[0], &said, 1));
+    std::ignore = read(ready[0], &said, 1);
     close(ready[0]);
     close(ready[1]);
   }

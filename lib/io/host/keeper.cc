@@ -18,6 +18,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <tuple>
 
 namespace fettle::io::keeper {
 namespace {
@@ -49,7 +50,7 @@ void reset_signals() noexcept {
 void give_up_protection() noexcept {
   const int file = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
   if (file < 0) return;
-  static_cast<void>(write(file, "0", 1));
+  std::ignore = write(file, "0", 1);
   close(file);
 }
 
@@ -63,7 +64,7 @@ bool take_identity(const Identity& user) noexcept {
 bool has_left_children(pid_t program) noexcept {
   std::array<char, 256> list{};
   const int file = open("/proc/thread-self/children", O_RDONLY | O_CLOEXEC);
-  static_cast<void>(read(file, list.data(), list.size() - 1));
+  std::ignore = read(file, list.data(), list.size() - 1);
   close(file);
   pid_t child = 0;
   for (const char c : list) {
@@ -130,7 +131,7 @@ void watch(pid_t program, int line, int children) noexcept {
     if (waits[0].revents != 0) return;
     if (waits[1].revents == 0) continue;
     signalfd_siginfo drained{};
-    static_cast<void>(read(children, &drained, sizeof drained));
+    std::ignore = read(children, &drained, sizeof drained);
     over = ended(program, line);
   }
 }

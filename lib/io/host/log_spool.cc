@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <tuple>
 
 #include "io/host/proc_files.h"
 
@@ -27,7 +28,7 @@ void LogSpool::flush() {
   constexpr off_t kHoleBytes = 65'536;
   if (unwritten_.empty()) return;
   // A failed write leaves a hole, which readers report.
-  static_cast<void>(pwrite(memory_.get(), unwritten_.data(), unwritten_.size(), size_));
+  std::ignore = pwrite(memory_.get(), unwritten_.data(), unwritten_.size(), size_);
   const off_t before = std::exchange(size_, size_ + std::ssize(unwritten_));
   unwritten_.clear();
   if (size_ > kBytesMax && size_ / kHoleBytes != before / kHoleBytes)
