@@ -64,7 +64,9 @@ function(fettle_portable)
   foreach(program IN LISTS ARGN)
     add_dependencies(${program} private_libraries)
     target_link_libraries(${program} PRIVATE link_shims)
-    target_link_options(${program} PRIVATE -Wl,--export-dynamic-symbol=lws_plugins_init ${FETTLE_RUNTIME_OPTIONS})
+    # Unlike Debian's linker, conda-forge's writes an RPATH by default, which would apply to the host's libraries too.
+    target_link_options(${program} PRIVATE LINKER:--export-dynamic-symbol=lws_plugins_init,--enable-new-dtags
+      ${FETTLE_RUNTIME_OPTIONS})
     set_target_properties(${program} PROPERTIES BUILD_WITH_INSTALL_RPATH ON
       INSTALL_RPATH "$ORIGIN/../${FETTLE_PRIVATE_DIR}")
   endforeach()
