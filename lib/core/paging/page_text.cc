@@ -29,12 +29,12 @@ namespace page_text {
 namespace {
 
 using enum AlertPart::Rank;
-using Parts = std::vector<AlertPart>;
+using AlertParts = std::vector<AlertPart>;
 
 /// An alert names so many nodes, services or troubles, and counts the rest.
 constexpr std::size_t kListedMax = 3;
 
-void append(Parts& parts, const Parts& more) {
+void append(AlertParts& parts, const AlertParts& more) {
   parts.insert(parts.end(), more.begin(), more.end());
 }
 
@@ -96,7 +96,7 @@ bool is_told_by_node(const State& state, const AlertSubject& subject, const Inci
 }
 
 /// The outages, then the other troubles.
-Parts headline_parts(const State& state, const AlertSubject& subject) {
+AlertParts headline_parts(const State& state, const AlertSubject& subject) {
   std::vector<std::string> all;
   all.reserve(subject.outages.size() + subject.troubles.size());
   for (const Incident* one : subject.outages) {
@@ -107,7 +107,7 @@ Parts headline_parts(const State& state, const AlertSubject& subject) {
     all.push_back((one->service == kOwnService ? "" : one->service + ": ") +
                   as_sentence(one->reason));
   }
-  Parts parts;
+  AlertParts parts;
   for (const std::string& text : all | std::views::take(kListedMax)) {
     parts.push_back({parts.empty() ? Needed : Useful, text});
   }
@@ -119,8 +119,8 @@ Parts headline_parts(const State& state, const AlertSubject& subject) {
 }
 
 /// The text of each playbook step arrives in full. The same step's text for other nodes may not.
-Parts playbook_parts(const State& state, const AlertSubject& subject) {
-  Parts parts;
+AlertParts playbook_parts(const State& state, const AlertSubject& subject) {
+  AlertParts parts;
   std::set<std::string> steps;
   std::set<std::string> texts;
   for (const Incident* incident : subject.nodes) {
@@ -133,7 +133,7 @@ Parts playbook_parts(const State& state, const AlertSubject& subject) {
 }
 
 /// `b and c are down too.` An outage has said that already.
-Parts other_node_parts(const State& state, const AlertSubject& subject) {
+AlertParts other_node_parts(const State& state, const AlertSubject& subject) {
   std::map<Verdict, std::vector<std::string>> names;
   for (const Incident* one : subject.nodes | std::views::drop(1)) {
     if (subject.is_down(one->service)) continue;
@@ -143,7 +143,7 @@ Parts other_node_parts(const State& state, const AlertSubject& subject) {
     }
   }
   const Verdict first = state.nodes.at(subject.nodes.front()->node).verdict;
-  Parts parts;
+  AlertParts parts;
   for (const auto& [verdict, nodes] : std::views::reverse(names)) {
     const bool one = nodes.size() == 1;
     std::string does = (one ? " is " : " are ") + std::string(to_string(verdict));
@@ -154,8 +154,8 @@ Parts other_node_parts(const State& state, const AlertSubject& subject) {
 }
 
 /// For the services of the nodes, unless an outage says it.
-Parts serving_parts(const State& state, const AlertSubject& subject) {
-  Parts parts;
+AlertParts serving_parts(const State& state, const AlertSubject& subject) {
+  AlertParts parts;
   std::set<std::string> said;
   for (const Incident* outage : subject.outages) said.insert(outage->service);
   for (const Incident* one : subject.nodes) {
@@ -166,7 +166,7 @@ Parts serving_parts(const State& state, const AlertSubject& subject) {
 }
 
 /// One node in full, and the others by name.
-Parts node_parts(const State& state, const AlertSubject& subject) {
+AlertParts node_parts(const State& state, const AlertSubject& subject) {
   const Incident& first = *subject.nodes.front();
   const bool outage = subject.is_down(first.service);
   const bool is_only = is_only_node(state, first.node);
@@ -176,8 +176,9 @@ Parts node_parts(const State& state, const AlertSubject& subject) {
                    needs_more_than_restart(state.nodes.at(first.node));
   // What users experience comes first. A node that still gets their requests is that.
   const bool serving_leads = own && (is_only || !hurts);
-  Parts parts = serving_leads ? serving_parts(state, subject) : Parts{};
-  append(parts, own ? fault_parts(state, first, outage) : Parts{{Cause, cause_text(state, first)}});
+  AlertParts parts = serving_leads ? serving_parts(state, subject) : AlertParts{};
+  append(parts,
+         own ? fault_parts(state, first, outage) : AlertParts{{Cause, cause_text(state, first)}});
   append(parts, playbook_parts(state, subject));
   append(parts, other_node_parts(state, subject));
   if (!serving_leads) append(parts, serving_parts(state, subject));
@@ -294,7 +295,7 @@ std::vector<const Incident*> nodes_behind(const State& state, const Incident& fi
 }
 
 /// While Fettle repairs the fault, and after that, the advice on its cause is no task.
-void defer_advice(Parts& parts) {
+void defer_advice(AlertParts& parts) {
   const std::string task = "To do: ";
   for (AlertPart& part : parts) {
     const std::size_t at = part.rank == Cause ? part.text.find(task) : std::string::npos;
@@ -309,7 +310,7 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
                       const std::string& preface) {
   using namespace page_text;
   const AlertSubject subject = subject_of(state, page);
-  Parts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
+  AlertParts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
   append(parts, headline_parts(state, subject));
   parts.push_back({Cause, waiting_advice(state, subject)});
   IncidentId main = *page.begin();
@@ -338,10 +339,11 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
   const std::vector<const Incident*> nodes = nodes_behind(state, first, ended);
   const Incident& main = nodes.empty() ? first : *nodes.front();
   const bool is_one_fault = &main != &first && is_only_node(state, main.node);
-  Parts parts{{Needed, ending_sentence(state, first)},
-              {Needed, duration_sentence(state, first, is_one_fault ? &main : nullptr)},
-              {Needed, loss_sentences(nodes)},
-              {Extra, saves_sentence(is_outage(state, first) && !nodes.empty() ? nodes : ended)}};
+  AlertParts parts{
+      {Needed, ending_sentence(state, first)},
+      {Needed, duration_sentence(state, first, is_one_fault ? &main : nullptr)},
+      {Needed, loss_sentences(nodes)},
+      {Extra, saves_sentence(is_outage(state, first) && !nodes.empty() ? nodes : ended)}};
   std::size_t others = 0;
   for (const Incident* other : ended | std::views::drop(1)) {
     const bool implied = is_outage(state, first) && other->service == first.service;
