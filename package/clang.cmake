@@ -27,3 +27,4 @@ endif()
 cmake_path(GET libgcc PARENT_PATH gcc_folder)
 set(CMAKE_C_FLAGS_INIT --gcc-install-dir=${gcc_folder})
 set(CMAKE_CXX_FLAGS_INIT --gcc-install-dir=${gcc_folder})
+set(CMAKE_BUILD_RPATH ${gcc_folder}) # tests and fuzzers load the shared libstdc++, and the system's may be older
