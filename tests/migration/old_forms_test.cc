@@ -14,7 +14,8 @@ services:
     nodes: [{name: a, address: "10.0.0.1:80", host: gpu1}]
     probes:
       - {name: range, kind: http, expect_status: 301-399}
-      - {name: usual, kind: http, expect_status: 200-299, path: /a, method: POST, body: {n: 1, text: "1"}}
+      - {name: usual, kind: http, expect_status: 200-299, path: /a, method: POST,
+         body: {n: 1, text: "1"}}
 ---
 playbooks:
   - name: operator-repair
