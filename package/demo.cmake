@@ -26,5 +26,9 @@ function(fettle_join name first)
   endif()
 endfunction()
 
+# A name of one file may shadow that of another here. The other presets check the same sources for warnings.
+if(FETTLE_DEMO)
+  target_compile_options(fettle_options INTERFACE -w)
+endif()
 fettle_join(core fettle_core)
 fettle_join(cli fettle_logs fettle_uninstall fettle_up fettle_up_rules fettle_setup fettle_proposal fettle_cli)
