@@ -214,7 +214,6 @@ function(fettle_test name)
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE fettle_options ${arg_LINKS} GTest::gtest_main)
   target_precompile_headers(${name} REUSE_FROM fettle_test_headers)
-  set_property(GLOBAL APPEND PROPERTY FETTLE_TEST_PROGRAMS ${name})
   fettle_together(${name})
   # Run from the sources' root, so that a compiler cache serves every clone.
   target_compile_definitions(${name} PRIVATE FETTLE_SOURCE_DIR=".")
