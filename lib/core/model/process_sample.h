@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "core/model/gpu_use.h"
 #include "core/model/time.h"
@@ -38,6 +39,10 @@ struct ProcessSample {
   std::uint64_t mapped_bytes = 0;     // resident, of files
   /// Of `anonymous_bytes`: in workers that are on no GPU, while NVML lists others of the node.
   std::uint64_t off_gpu_bytes = 0;
+  /// When they sent their newest request that awaits a reply from a process outside the node.
+  /// Nothing: there is none, or the sample has no details.
+  std::optional<Time> asked_at{};
+  std::string asked_peer{};  // that process: `10.0.0.1:443`
   bool waits_for_disk = false;
   bool runnable = false;  // a thread runs, or waits for a CPU
   bool compiles = false;  // a process is a known compiler

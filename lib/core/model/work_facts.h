@@ -18,13 +18,19 @@ namespace fettle::core {
 /// A request that a node has failed, for a path and a model that have served there.
 struct FailedRequest {
   static constexpr std::uint16_t kFirstServerError = 500, kUnavailable = 503;
+  static constexpr std::uint64_t kContentBits = (std::uint64_t{1} << 48U) - 1;
 
   Time began;
   Time ended;
-  std::uint64_t identity = 0;  // equal for identical requests
+  std::uint64_t identity = 0;  // kContentBits of a hash of it, and the others of one of its client
   std::uint16_t status = 0;    // below kFirstServerError: the response broke off
   std::string target;          // `POST /predict`
   std::uint64_t model = 0;     // a hash of its name; 0: it names none
+
+  /// Equal for identical requests.
+  [[nodiscard]] std::uint64_t content() const { return identity & kContentBits; }
+  /// Equal for requests from one address.
+  [[nodiscard]] std::uint64_t client() const { return identity & ~kContentBits; }
   friend bool operator==(const FailedRequest&, const FailedRequest&) = default;
 };
 
@@ -40,8 +46,8 @@ inline constexpr std::size_t kFailedRequestsMax = 16;
 
 /// One request's repeats must not push the others out.
 inline void add_to(FailedRequests& failed, FailedRequest request) {
-  if (std::ranges::count(failed, request.identity, &FailedRequest::identity) > 1)
-    failed.erase(std::ranges::find(failed, request.identity, &FailedRequest::identity));
+  if (std::ranges::count(failed, request.content(), &FailedRequest::content) > 1)
+    failed.erase(std::ranges::find(failed, request.content(), &FailedRequest::content));
   if (failed.size() == kFailedRequestsMax) failed.erase(failed.begin());
   failed.push_back(std::move(request));
 }
@@ -51,7 +57,7 @@ template <typename Requests>
 bool are_many_different(Requests&& failed) {
   constexpr std::size_t kDifferentRequests = 5;
   std::set<std::uint64_t> different;
-  for (const FailedRequest& one : std::forward<Requests>(failed)) different.insert(one.identity);
+  for (const FailedRequest& one : std::forward<Requests>(failed)) different.insert(one.content());
   return different.size() >= kDifferentRequests;
 }
 
