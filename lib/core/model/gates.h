@@ -193,5 +193,7 @@ inline constexpr std::uint32_t kGateDiagnosis = 7;
 inline constexpr std::uint32_t kGatePlainAlerts = 7;
 
 // Level 8: not released yet.
+/// A stop gets its unit's own timeout, and a slow one alerts (repair/stops/slow_stop.h).
+inline constexpr std::uint32_t kGateSlowStops = 8;
 
 }  // namespace fettle::core
