@@ -72,6 +72,9 @@ core::UnitFacts facts_of(const io::Container& container,
     describe_end(container, events, now, facts);
   }
   facts.out_of_memory = container.oom_killed && status != "running";
+  constexpr std::int64_t kSecondsMax = core::kStopTimeoutMax / std::chrono::seconds(1);
+  const std::int64_t own = container.stop_timeout_s;  // negative: without an end
+  facts.stop_timeout = std::chrono::seconds(own < 0 ? kSecondsMax : std::min(own, kSecondsMax));
   if (facts.restarting) facts.active = "activating";
   return facts;
 }

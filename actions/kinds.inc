@@ -49,9 +49,10 @@ FETTLE_KIND(unit_restart, .name = "unit.restart",
                          .doc = "another unit on that host"},
                         {.name = "container", .type = OptionType::Container,
                          .doc = "or another container there"},
-                        {.name = "kill_after", .type = OptionType::Span, .default_text = "30s",
+                        {.name = "kill_after", .type = OptionType::Span,
                          .min = 1'000'000'000, .max = 3'600'000'000'000,
-                         .doc = "stop timeout; then all of its processes are killed"}},
+                         .doc = "stop timeout; then all of its processes are killed; default: its "
+                                "own, at least 30s, or 5s in a confirmed hang"}},
             .means = {.does = Does::Restart, .idempotent = true, .destructive = true,
                       .lowers = true, .starts = true},
             .allow = "units")
@@ -68,9 +69,10 @@ FETTLE_KIND(unit_stop, .name = "unit.stop", .doc = "stop the node's unit or cont
                          .doc = "another unit on that host"},
                         {.name = "container", .type = OptionType::Container,
                          .doc = "or another container there"},
-                        {.name = "kill_after", .type = OptionType::Span, .default_text = "30s",
+                        {.name = "kill_after", .type = OptionType::Span,
                          .min = 1'000'000'000, .max = 3'600'000'000'000,
-                         .doc = "stop timeout; then all of its processes are killed"}},
+                         .doc = "stop timeout; then all of its processes are killed; default: its "
+                                "own, at least 30s, or 5s in a confirmed hang"}},
             .means = {.does = Does::Work, .idempotent = true, .reversible = true,
                       .destructive = true, .lowers = true, .starts = true},
             .allow = "units")

@@ -69,7 +69,7 @@ class UnitVisit final : public Door::Visit {
     if (next.answer) return finish(std::move(*next.answer));
     if (next.ask != core::UnitWork::Ask::Nothing) {
       asked_ = true;
-      runtime_->ask(next.ask, request_.order);
+      runtime_->ask(next.ask, work_.order());
     }
     if (next.again != core::kNever) {
       tick_.start(next.again - io::Loop::now(), [this] { follow(work_.tick(io::Loop::now())); });

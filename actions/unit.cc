@@ -102,8 +102,12 @@ class UnitAction final : public Action {
     found_ = std::move(found);
     const std::string unit = core::text_option(entry.input, "unit");
     const bool container = core::is_container(unit);
-    const core::Duration stopping =
-        container ? span_option(entry.input, "kill_after") + kInspectTimeout : core::Duration{0};
+    constexpr core::Duration kOwnTimeoutWithin = std::chrono::hours(1);
+    const core::Duration kill_after = entry.input.contains("kill_after")
+                                          ? span_option(entry.input, "kill_after")
+                                          : kOwnTimeoutWithin;
+    const bool waits = container && what_ != What::Start;
+    const core::Duration stopping = waits ? kill_after + kInspectTimeout : core::Duration{0};
     late_.start(kInspectTimeout + stopping, [this] {
       tell(core::Finding::CannotTell, "its runtime does not tell whether it was done");
     });

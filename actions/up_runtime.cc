@@ -20,8 +20,9 @@ class UpRuntime final : public Runtime {
     watcher_.emplace(loop_, io::EngineLink::inherited_socket(), std::move(report));
   }
 
-  void ask(core::UnitWork::Ask what, const core::UnitOrder& /*order*/) override {
-    watcher_->ask(what);
+  void ask(core::UnitWork::Ask what, const core::UnitOrder& order) override {
+    const auto seconds = std::chrono::ceil<std::chrono::seconds>(order.kill_after).count();
+    watcher_->ask({what, order.by_person, static_cast<std::uint16_t>(seconds)});
   }
 
   void read(LogTail tail, Done<UnitReading> done) override {

@@ -52,7 +52,13 @@ inline std::vector<KindSpec> story_actions() {
   };
 #undef FETTLE_ENGINE_KIND
 #undef FETTLE_KIND
-  for (KindSpec& kind : kinds) kind.name = story_word(kind.name.c_str());
+  for (KindSpec& kind : kinds) {
+    kind.name = story_word(kind.name.c_str());
+    // The recorded logs of released levels hold this default.
+    for (OptionSpec& option : kind.options) {
+      if (option.name == "kill_after") option.default_text = "30s";
+    }
+  }
   return kinds;
 }
 

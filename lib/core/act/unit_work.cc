@@ -1,5 +1,7 @@
 #include "core/act/unit_work.h"
 
+#include <algorithm>
+
 #include "core/model/hang_limits.h"
 #include "core/model/unit_name.h"
 
@@ -112,6 +114,9 @@ UnitWork::Next UnitWork::begin(Time now) {
 
 UnitWork::Next UnitWork::ordered(Time now, Ask ask) {
   phase_ = Phase::Stopping;
+  const bool stops = order_.what != UnitOrder::What::Start;
+  if (stops && order_.kill_after == Duration{0} && unit_kind(order_.unit) != UnitKind::Up)
+    order_.kill_after = std::max(kStopMin, facts_.stop_timeout);
   return {.ask = ask, .again = order_.kill_after.count() > 0 ? now + order_.kill_after : kNever};
 }
 

@@ -17,6 +17,9 @@
 
 namespace fettle::core {
 
+/// Stands for a stop timeout without an end.
+inline constexpr Duration kStopTimeoutMax = std::chrono::hours(24);
+
 /// What systemd tells of a unit. A container's state is put into the same words.
 struct UnitFacts {
   std::string load;           // `loaded`, `not-found`, `masked`
@@ -41,6 +44,7 @@ struct UnitFacts {
   Duration ready_after{0};           // by the notice of a running unit of Type=notify; else zero
   bool only_main_notifies = false;   // NotifyAccess=main
   std::vector<std::string> files;    // of a unit: its own, then its drop-ins
+  Duration stop_timeout{0};          // its own, up to kStopTimeoutMax; zero: not known
 };
 /// It runs, or is on its way.
 bool is_up(const UnitFacts& facts);
@@ -54,7 +58,7 @@ struct UnitOrder {
   };
   What what = What::Restart;
   std::string unit;
-  Duration kill_after{0};  // a unit that has not stopped by then is killed
+  Duration kill_after{0};  // a unit that has not stopped by then is killed; 0: see kStopMin
   Duration fault_age{0};   // since when its node fails; 0: it does not
   bool by_person = false;
   bool again = false;              // Fettle itself may have stopped it before
@@ -76,6 +80,9 @@ class UnitWork {
     std::optional<TaskResult> answer{};
     Time again = kNever;
   };
+  /// Without `kill_after`, a stop gets the longer of this and the unit's own timeout. The engine's
+  /// parent under `fettle up` chooses the time itself.
+  static constexpr Duration kStopMin = std::chrono::seconds(30);
   /// A unit that ends so often while it starts does not start.
   static constexpr std::uint32_t kEndsMax = 3;
   /// A unit without a node's port has started if it runs for so long.
@@ -93,6 +100,8 @@ class UnitWork {
   Next accepts(Time now);
   /// Somebody has to knock at the node's port.
   bool awaits_port() const { return phase_ == Phase::Starting && order_.serves; }
+  /// From the first Ask on, it has the `kill_after` that applies.
+  const UnitOrder& order() const { return order_; }
   /// The answer if its time is over.
   TaskResult late() const;
 

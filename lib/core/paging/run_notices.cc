@@ -12,6 +12,8 @@
 #include "core/paging/page_text.h"
 #include "core/repair/matching.h"
 #include "core/repair/menders.h"
+#include "core/repair/stops/slow_stop.h"
+#include "core/state/time_words.h"
 
 namespace fettle::core {
 namespace {
@@ -99,6 +101,23 @@ void request_approval(Applying& ap, const Run& run) {
   notice.key = state.cluster + "/run-" + number + "/approval/" + message_number(state, 1);
   notice.text = notice_text("The playbook `" + run.playbook + "` needs your approval for " +
                             run.node + ": `fettle approve " + number + "`.");
+  queue_alert(ap, std::move(notice));
+}
+
+void alert_of_slow_stop(Applying& ap, Run& run) {
+  const State& state = ap.state;
+  StepProgress& step = run.steps[run.step];
+  if (step.slow_stop_at > state.now) return;
+  step.slow_stop_at = kNever;
+  const std::string& receiver = state.spec.route.receiver;
+  if (receiver.empty() || is_quiet(state, step.node) || !still_stops(state, run)) return;
+  const std::string number = std::to_string(run.id.value);
+  Alert notice = notice_of(run, receiver, Severity::Warning);
+  notice.key = state.cluster + "/run-" + number + "/slow-stop/" + message_number(state, 1);
+  notice.text = notice_text(step.node + " has not stopped after " + in_words(kSlowStopAlertsAfter) +
+                            ". It is killed only after its stop timeout. If it is not saving its "
+                            "state, kill it on " +
+                            step.tasks.front().host + ". More: `fettle runs " + number + "`.");
   queue_alert(ap, std::move(notice));
 }
 

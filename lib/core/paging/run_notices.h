@@ -17,6 +17,9 @@ void tell_of_failure(Applying& ap, const Run& run);
 /// does that.
 void request_approval(Applying& ap, const Run& run);
 
+/// For a run with an open attempt. Alerts once, if that is due and its unit has not stopped.
+void alert_of_slow_stop(Applying& ap, Run& run);
+
 /// Does the run's step `notify.send`, and says what became of its message. One to the route's own
 /// receiver stands on the page of the fault, as long as there is one.
 Result<std::string> send_notice(Applying& ap, Run& run);

@@ -17,6 +17,7 @@
 #include "core/repair/refusals.h"
 #include "core/repair/runs.h"
 #include "core/repair/stops/may_stop.h"
+#include "core/repair/stops/slow_stop.h"
 #include "core/repair/traffic.h"
 #include "core/state/run_facts.h"
 
@@ -119,6 +120,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   const StepProgress& step = run.steps[run.step];
   const PartAct* part = part_act(step);
   input["unit"] = unit;
+  choose_kill_after(ap.state, run, unit, input);
   const bool listens =
       part == nullptr || (step.means.does == Does::Explain &&
                           (part->host == spec.host || ap.state.level < kGateParts));
@@ -150,7 +152,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   }
   // As it will be at the deadline, which the host knows: an order may come late.
   input["fault_age"] =
-      ap.state.now + act_length(step, input, ap.state.now) - fault_began(ap.state, incident);
+      ap.state.now + attempt_length(ap.state, run, input) - fault_began(ap.state, incident);
 }
 
 Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, const StepSpec& step,
@@ -226,7 +228,7 @@ Status begin_attempt(Applying& ap, Run& run) {
                                             : member_shares(ap, run, spec, *node_spec));
   if (at_directors) ap.state.nodes.at(step.node).traffic_index = ap.index;
   part_begins(ap, step);
-  const Duration length = act_length(step, shares.front().input, ap.state.now);
+  const Duration length = attempt_length(ap.state, run, shares.front().input);
   ++step.attempt;
   step.abandoned = false;
   note_start_order(ap, run);
@@ -235,6 +237,7 @@ Status begin_attempt(Applying& ap, Run& run) {
   step.deadline = ap.state.now + length;
   step.reason = run.reason;
   step.queued_until = kNever;
+  step.slow_stop_at = slow_stop_due(ap.state, run);
   step.tasks.clear();
   run.state = RunState::Running;
   run.fence = {ap.state.generation, Term{}, ap.index};

@@ -502,6 +502,7 @@ void continue_run(Applying& ap, RunId id) {
     return;
   }
   if (!attempt_is_closed(run)) {
+    alert_of_slow_stop(ap, run);
     const bool closed = close_start_at_lost_host(ap.state, run) || expire_tasks(ap, run);
     return closed ? attempt_closed(ap, run) : abandon_vain_start(ap, run);
   }

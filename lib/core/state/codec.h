@@ -166,6 +166,7 @@ void fields(Archive& ar, StepProgress& v) {
   prose(ar, v.reason);
   ar(v.told, v.acts, v.act, v.fresh, v.halted_until);
   since(ar, kGateKeepTrying, v.abandoned);
+  since(ar, kGateSlowStops, v.slow_stop_at);
 }
 template <typename Archive>
 void fields(Archive& ar, Run& v) {

@@ -53,6 +53,7 @@ struct StepProgress {
   std::uint32_t fresh = 0;    // parts that run anew without it
   Time halted_until;          // it owes the start of parts, and does not give up before; 0: of none
   bool abandoned = false;  // its open task is cancelled, for `reason` (repair/next/start_steps.h)
+  Time slow_stop_at = kNever;  // kGateSlowStops: the open attempt alerts then, if it still stops
 };
 
 struct Run {

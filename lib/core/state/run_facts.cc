@@ -53,7 +53,8 @@ Time end_of(const Run& run) { return run.cancelling ? kNever : run.ends_by; }
 std::optional<Time> acts_until(const Run& run) {
   if (attempt_is_closed(run)) return std::nullopt;
   if (run.awaits != Awaits::Nothing) return end_of(run);
-  return std::min(end_of(run), run.steps[run.step].deadline + kTaskMargin);
+  const StepProgress& step = run.steps[run.step];
+  return std::min({end_of(run), step.deadline + kTaskMargin, step.slow_stop_at});
 }
 
 }  // namespace fettle::core

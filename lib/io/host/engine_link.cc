@@ -64,10 +64,10 @@ EngineLink::EngineLink(Loop& loop, const std::string& path, Heard heard)
     return;
   }
   socket_.emplace(loop, std::move(connection), [this] { receive(); });
-  ask(core::UnitWork::Ask::Nothing);
+  ask({});
 }
 
-void EngineLink::ask(core::UnitWork::Ask order) {
+void EngineLink::ask(EngineOrder order) {
   ++orders_;
   if (socket_ && send(socket_->fd(), &order, sizeof order, MSG_NOSIGNAL) < 0) disconnect();
 }

@@ -1,6 +1,6 @@
 // EngineLink: a connection to the process that owns the engine of `fettle up -- COMMAND`
-// (cli/up/engine_parent.h). The socket is of type SOCK_SEQPACKET. A client sends one byte, a
-// core::UnitWork::Ask. The parent sends an EngineState after each such byte and each change.
+// (cli/up/engine_parent.h). The socket is of type SOCK_SEQPACKET. A client sends the bytes of an
+// EngineOrder. The parent sends an EngineState after each order and each change.
 #pragma once
 
 #include <sys/un.h>
@@ -20,13 +20,19 @@ struct LoggedLine {
   std::string text;
 };
 
+struct EngineOrder {
+  core::UnitWork::Ask ask = core::UnitWork::Ask::Nothing;
+  bool by_operator = false;
+  std::uint16_t kill_after_s = 0;  // 0: the parent chooses the time of a stop
+};
+
 struct EngineState {
   /// With these, several messages fit into a socket's default buffer.
   static constexpr std::size_t kLogBytesMax = 32768, kLogLinesMax = 500;
 
   core::UnitFacts facts;
   std::vector<LoggedLine> log;  // the newest lines, the oldest first
-  std::uint64_t orders = 0;     // the bytes that the parent has taken from this client
+  std::uint64_t orders = 0;     // that the parent has taken from this client
   core::WallTime started;       // of the newest process
   std::string spool;            // LogSpool::path()
 };
@@ -49,8 +55,8 @@ class EngineLink final : public UnitLink {
   EngineLink(Loop& loop, const std::string& path, Heard heard);
 
   /// The reports that follow are of after the order.
-  void ask(core::UnitWork::Ask order);
-  void read_again() override { ask(core::UnitWork::Ask::Nothing); }
+  void ask(EngineOrder order);
+  void read_again() override { ask({}); }
   /// As reported last.
   [[nodiscard]] const EngineState& state() const { return state_; }
 

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <systemd/sd-bus.h>
 
+#include <algorithm>
 #include <array>
 #include <csignal>
 #include <cstring>
@@ -40,6 +41,7 @@ struct Properties {
   Moments moments;
   std::string file_state;  // `enabled`, `disabled`, `static`
   std::string type, notify_access;
+  std::uint64_t stop_timeout_us = 0;
   std::uint32_t control_pid = 0;
   std::int32_t end_code = 0;
   std::int32_t end_status = 0;
@@ -56,6 +58,7 @@ struct Properties {
     if (name == "ExecMainExitTimestampMonotonic") return moment(reply, moments.ended);
     if (name == "ActiveExitTimestampMonotonic") return moment(reply, moments.stopped);
     if (name == "ActiveEnterTimestampMonotonic") return moment(reply, moments.active);
+    if (name == "TimeoutStopUSec") return moment(reply, stop_timeout_us);
     if (name == "Type") return text(reply, type);
     if (name == "NotifyAccess") return text(reply, notify_access);
     if (name == "InvocationID") return invocation(reply);
@@ -81,6 +84,8 @@ struct Properties {
         moments.stopped > moments.began && moments.stopped < moments.ended && !by_itself;
     facts.out_of_memory = facts.result == "oom-kill";
     facts.stop_command = control_pid != 0;
+    facts.stop_timeout = std::chrono::microseconds(std::min<std::uint64_t>(
+        stop_timeout_us, core::kStopTimeoutMax / std::chrono::microseconds(1)));
     facts.enabled = file_state.starts_with("enabled");
     if (type.starts_with("notify") && facts.active == "active" && moments.active > moments.began)
       facts.ready_after = std::chrono::microseconds(moments.active - moments.began);
