@@ -40,9 +40,11 @@ namespace {
 
 using Ask = core::UnitWork::Ask;
 
-/// As systemd's. fettled orders a kill sooner, by the step's `kill_after`.
-constexpr core::Duration kOrderedStopWithin = std::chrono::seconds(90);
-constexpr core::Duration kLastStopWithin = std::chrono::seconds(10);
+/// A command has no stop timeout of its own. A repair gives it systemd's default, and an operator
+/// would have waited for it without Fettle.
+constexpr core::Duration kRepairsStopWithin = std::chrono::seconds(90);
+constexpr core::Duration kOperatorsStopWithin = std::chrono::minutes(10);
+constexpr core::Duration kStopIsSlowAfter = std::chrono::seconds(10);
 constexpr core::Duration kTrackerEndsWithin = std::chrono::seconds(5);
 constexpr core::Duration kFailedTrialStopsWithin = std::chrono::seconds(5);
 constexpr core::Duration kTrialCheckEvery = std::chrono::milliseconds(500);
@@ -122,6 +124,7 @@ pid_t heir_of_script() {
 class EngineParent {
  public:
   EngineParent(const Settings& settings, io::Descriptor line) : paths_(settings.paths) {
+    if (settings.container) grace_ = std::chrono::milliseconds(settings.container->grace_ms);
     line_.emplace(loop_, std::move(line), [this] { read_line(); });
   }
 
@@ -170,25 +173,31 @@ class EngineParent {
     if (accepted.get() < 0 || clients_.size() >= kClientsMax) return;
     const auto client = clients_.emplace(clients_.end());
     client->socket.emplace(loop_, std::move(accepted), [this, client] {
-      Ask order = Ask::Nothing;
+      io::EngineOrder order;
       const ssize_t count = recv(client->socket->fd(), &order, sizeof order, 0);
       if (count < 0 && errno == EAGAIN) return;
       if (count <= 0) return static_cast<void>(clients_.erase(client));
       follow_trial();  // fettled checks the command's files before it orders a start
       ++client->orders;
-      if (order == Ask::Nothing || then_ == Then::Exit) return report_to(*client);
-      carry_out(order);
+      if (order.ask == Ask::Nothing || then_ == Then::Exit) return report_to(*client);
+      carry_out(order.ask, time_to_stop(order));
       report();
     });
   }
 
-  void carry_out(Ask order) {
+  [[nodiscard]] core::Duration time_to_stop(const io::EngineOrder& order) const {
+    if (order.kill_after_s > 0) return std::chrono::seconds(order.kill_after_s);
+    if (grace_) return std::max(*grace_, core::UnitWork::kStopMin);
+    return order.by_operator ? kOperatorsStopWithin : kRepairsStopWithin;
+  }
+
+  void carry_out(Ask order, core::Duration stop_within) {
     first_start_.stop();
     if (order == Ask::StayStopped) remember_stop();
-    if (order == Ask::Stop || order == Ask::StayStopped) stop(Then::Rest, kOrderedStopWithin);
+    if (order == Ask::Stop || order == Ask::StayStopped) stop(Then::Rest, stop_within);
     if (order == Ask::Kill && is_stopping()) stop(then_, core::Duration{0});
     if (order == Ask::Restart || (order == Ask::Start && facts_.active != "active")) {
-      stop(Then::Start, kOrderedStopWithin);
+      stop(Then::Start, stop_within);
     }
   }
 
@@ -197,7 +206,12 @@ class EngineParent {
     const bool is_open = read(line_->fd(), &byte, 1) > 0;
     if (!is_open) line_.reset();
     first_start_.stop();
-    stop(Then::Exit, is_open ? kLastStopWithin : core::Duration{0});
+    if (!is_open) return stop(Then::Exit, core::Duration{0});
+    stop(Then::Exit, std::max(kOperatorsStopWithin, grace_.value_or(core::Duration{0})));
+    slow_stop_.start(kStopIsSlowAfter, [this] {
+      if (is_stopping() && line_)
+        output_.say("The engine is still stopping. Ctrl-C or another SIGTERM kills it.");
+    });
   }
 
   void remember_stop() {
@@ -380,6 +394,7 @@ class EngineParent {
   }
 
   Paths paths_;
+  std::optional<core::Duration> grace_;  // stop_grace_period, if this is a container's entrypoint
   SharedState& shared_ = SharedState::get();
   core::UnitFacts facts_;
   std::uint64_t starts_ = 0;
@@ -394,7 +409,7 @@ class EngineParent {
   io::Loop loop_;
   EngineOutput output_{loop_, paths_};
   io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_},
-      trial_check_{loop_};
+      trial_check_{loop_}, slow_stop_{loop_};
   Leftovers leftovers_{loop_};
   io::BlockingCall changes_{loop_, "changes"};
   io::Signals children_{loop_, {SIGCHLD}, [this](int /*number*/) { sweep(); }};

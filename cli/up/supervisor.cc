@@ -95,12 +95,12 @@ class Supervisor {
   }
 
  private:
-  /// Docker kills the container after `grace`. Requests get most of it, and the engine the rest.
+  /// Docker kills the container after `grace`. The engine gets all that requests do not need.
   void begin_grace(core::Duration grace) {
     constexpr core::Duration kEnginesShareMax = std::chrono::seconds(10);
     const core::Time now = io::Loop::now();
     cut_requests_at_ = now + grace - std::min(grace / 2, kEnginesShareMax);
-    kill_engine_at_ = now + grace - grace / 10;
+    kill_engine_at_ = now + grace - std::min<core::Duration>(grace / 10, std::chrono::seconds(1));
     std::ignore = io::write_file_atomic(settings_.paths.stopping(), "", kPrivateFile);
   }
 

@@ -53,7 +53,9 @@ std::string unit_text(const std::string& program, const std::string& name,
        "StartLimitIntervalSec=0", "[Service]", start_line(program, name), "SyslogIdentifier=fettle",
        "Environment=" + unit_word("XDG_STATE_HOME=" + state_home), "Restart=always",
        "RestartSec=30", "# Fettle stops the engine itself, and repairs a kill for memory.",
-       "KillMode=mixed", "OOMPolicy=continue", "[Install]", "WantedBy=default.target\n"},
+       "KillMode=mixed", "OOMPolicy=continue",
+       "# Running requests get 30 s, and then the engine gets systemd's usual 90 s.",
+       "TimeoutStopSec=2min", "[Install]", "WantedBy=default.target\n"},
       "\n");
 }
 
