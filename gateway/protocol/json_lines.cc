@@ -19,6 +19,7 @@ template <std::size_t N>
 using Names = std::array<std::string_view, N>;
 
 constexpr Names<3> names(Admin /*of*/) { return {"ready", "drain", "maint"}; }
+constexpr Names<3> names(HostCheck /*of*/) { return {"none", "listener", "connection"}; }
 constexpr Names<kAttemptEnds> names(AttemptEnd /*of*/) {
   return {"whole", "not_connected", "failed", "cut", "refused", "left", "overtaken", "dropped"};
 }
@@ -53,7 +54,7 @@ void each(Is<TlsConfig> auto& v, auto&& f) {
 void each(Is<ServerConfig> auto& v, auto&& f) {
   f("name", v.name), f("host", v.host), f("port", v.port), f("tls", v.tls);
   f("version", v.version), f("starts_as", v.starts_as), f("models", v.models);
-  f("remote_models", v.remote_models);
+  f("remote_models", v.remote_models), f("last_resort", v.last_resort);
 }
 void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("name", v.name), f("listen", v.listen), f("models", v.models);
@@ -64,6 +65,11 @@ void each(Is<ServiceConfig> auto& v, auto&& f) {
   f("transparent", v.transparent), f("also_listen", v.also_listen);
   f("posts_are_work", v.posts_are_work), f("maintained_until_ms", v.maintained_until_ms);
   f("leaves_within_us", v.leaves_within);
+  if constexpr (!std::is_const_v<std::remove_reference_t<decltype(v)>>) {
+    // A list that 0.7.0 has saved names only the engine.
+    if (v.engine == "ollama") v.host_check = HostCheck::Listener;
+  }
+  f("host_check", v.host_check);
 }
 void each(Is<Configure> auto& v, auto&& f) { each(v.service, f); }
 void each(Is<KeepOnly> auto& v, auto&& f) { f("services", v.services); }
@@ -104,7 +110,9 @@ void each(Is<ServiceTraffic> auto& v, auto&& f) {
   each(v.tokens, f), f("rescuing", v.rescuing), f("first_tokens", v.first_tokens);
   f("times", v.times);
 }
-void each(Is<Follow> auto& v, auto&& f) { f("older", v.older), f("pid", v.pid); }
+void each(Is<Follow> auto& v, auto&& f) {
+  f("older", v.older), f("pid", v.pid), f("only_websockets", v.only_websockets);
+}
 void each(Is<ServerStatus> auto& v, auto&& f) {
   f("name", v.name), f("admin", v.admin), f("weight", v.weight);
   f("check_fails", v.check_fails), f("running", v.running), f("ended", v.ended);
@@ -127,7 +135,7 @@ void each(Is<ServiceStatus> auto& v, auto&& f) {
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);
   f("version", v.version), f("older_runs", v.older_runs), f("status", v.status);
-  f("save_fails", v.save_fails), f("requests", v.requests);
+  f("save_fails", v.save_fails), f("requests", v.requests), f("after_crash", v.after_crash);
 }
 void each(Is<Origin> auto& v, auto&& f) {
   f("client", v.client), f("method", v.method), f("path", v.path), f("bytes", v.bytes);

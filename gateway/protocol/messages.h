@@ -32,6 +32,13 @@ inline constexpr std::uint64_t kMemoryBudgetMax = std::uint64_t{1} << 40U;
 
 enum class Admin : std::uint8_t { Ready, Drain, Maint };
 
+/// When an engine refuses a foreign `Host`, against DNS rebinding.
+enum class HostCheck : std::uint8_t {
+  None,       // its address does not decide that
+  Listener,   // only while it listens on loopback
+  Connection  // only on a connection to a loopback address
+};
+
 /// PEM files that the gateway's user can read. An empty `ca` stands for the system's.
 struct TlsConfig {
   std::string ca;
@@ -54,6 +61,8 @@ struct ServerConfig {
   /// The models, aliases and adapters that it lists, sorted. Empty: they are not known.
   std::vector<std::string> models;
   std::vector<std::string> remote_models;  // those that it relays to another host, in lower case
+  /// Fettle has taken it out of traffic for a fault. Without fettled, it serves if no other can.
+  bool last_resort = false;
   friend bool operator==(const ServerConfig&, const ServerConfig&) = default;
 };
 
@@ -92,6 +101,7 @@ struct ServiceConfig {
   /// size.
   bool transparent = false;
   std::vector<std::string> also_listen;  // they stand for `listen`
+  HostCheck host_check = HostCheck::None;  // of its engine
   bool posts_are_work = false;           // see as_work()
   /// The gateway's host is in maintenance until this Unix time (rules/departure.h); 0: it is not.
   std::uint64_t maintained_until_ms = 0;
@@ -183,6 +193,8 @@ struct Follow {
   /// reports, and sends its own reports.
   bool older = false;
   std::uint64_t pid = 0;  // of the older process; 0: it is not known
+  /// The older process has no request left, only WebSockets. No drain waits for those.
+  bool only_websockets = false;
 };
 
 using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow,
@@ -259,6 +271,7 @@ struct Reply {
   std::string process;      // differs after each start and upgrade
   std::string version;      // of the program
   bool older_runs = false;  // a process from before an upgrade still finishes its requests
+  bool after_crash = false;  // the process before this one did not end in order
   std::string save_fails;   // why its list is not saved; empty: it is
   std::optional<ServiceStatus> status;  // of a Survey
   /// Each is a RequestRecord in JSON, which fettled passes on with the fields that it does not

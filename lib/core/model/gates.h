@@ -193,6 +193,9 @@ inline constexpr std::uint32_t kGateDiagnosis = 7;
 inline constexpr std::uint32_t kGatePlainAlerts = 7;
 
 // Level 8: not released yet.
+/// A gateway's crash is an incident (health/gateway_crashes.h), and a gateway knows which nodes may
+/// serve without fettled (GatewayNode::last_resort).
+inline constexpr std::uint32_t kGateLoneGateway = 8;
 /// A stop gets its unit's own timeout, and a slow one alerts (repair/stops/slow_stop.h).
 inline constexpr std::uint32_t kGateSlowStops = 8;
 

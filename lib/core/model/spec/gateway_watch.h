@@ -23,6 +23,8 @@ struct GatewayNode {
   bool hangs = false;  // its hang is proven (health/hangs.h)
   /// It has served, is down now, and has no `unit`: a supervisor may be restarting it unseen.
   bool may_return = false;
+  /// Fettle has taken it out of traffic, and its results were not wrong. It is better than no node.
+  bool last_resort = false;
   friend bool operator==(const GatewayNode&, const GatewayNode&) = default;
 };
 
@@ -54,6 +56,7 @@ struct GatewayWatch {
 template <typename Archive>
 void fields(Archive& ar, GatewayNode& v) {
   ar(v.address, v.follows_container, v.rollout, v.out, v.healthy, v.hangs, v.may_return);
+  since(ar, kGateLoneGateway, v.last_resort);
 }
 template <typename Archive>
 void fields(Archive& ar, GatewayWatch& v) {
