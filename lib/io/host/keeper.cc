@@ -20,6 +20,8 @@
 #include <csignal>
 #include <tuple>
 
+#include "io/host/process.h"
+
 namespace fettle::io::keeper {
 namespace {
 
@@ -36,6 +38,8 @@ void tell(int line, Report::What what, int value) noexcept {
 void close_all_others(Plan& plan) noexcept {
   int next = STDERR_FILENO + 1;
   for (int* kept : {&plan.line, &plan.output, &plan.errors}) *kept = dup3(*kept, next++, O_CLOEXEC);
+  static_assert(kPassedDescriptor == STDERR_FILENO + 4);
+  if (plan.passed >= 0) plan.passed = dup2(plan.passed, next++);
   closefrom(next);
 }
 
@@ -147,6 +151,7 @@ void keep(const Plan& given) noexcept {
   plan.line = fcntl(given.line, F_DUPFD_CLOEXEC, kFirstOwn);
   plan.output = fcntl(given.output, F_DUPFD_CLOEXEC, kFirstOwn);
   plan.errors = fcntl(given.errors < 0 ? given.output : given.errors, F_DUPFD_CLOEXEC, kFirstOwn);
+  if (given.passed >= 0) plan.passed = fcntl(given.passed, F_DUPFD_CLOEXEC, kFirstOwn);
   const int nothing = open("/dev/null", O_RDWR | O_CLOEXEC);
   if (plan.line < 0 || plan.output < 0 || plan.errors < 0 || nothing < 0) {
     tell(given.line, Report::What::NotStarted, errno);
@@ -169,6 +174,7 @@ void keep(const Plan& given) noexcept {
   setpgid(program, program);  // both sides do it, so that it is done for whoever comes first
   close(plan.output);
   close(plan.errors);
+  if (plan.passed >= 0) close(plan.passed);
   tell(plan.line, Report::What::Started, program);
   watch(program, plan.line, children);
   kill(-program, SIGKILL);

@@ -34,6 +34,7 @@ struct Plan {
   int output = -1;                     // the program's stdout and stderr
   const Identity* identity = nullptr;
   int errors = -1;  // its stderr instead, if this is open
+  int passed = -1;  // as in ProcessCommand
 };
 
 /// Runs in the forked process with every signal blocked, and never returns. The program's process

@@ -245,9 +245,9 @@ Result<Process> Processes::start(const ProcessCommand& command, Done done) {
   const Descriptor its_errors(errors[1]);
   const std::vector<char*> argv = pointers(command.argv);
   const std::vector<char*> environment = pointers(command.environment);
-  const pid_t keeper =
-      fork_keeper({argv.data(), environment.data(), its_line.get(), its_output.get(),
-                   command.identity ? &*command.identity : nullptr, its_errors.get()});
+  const pid_t keeper = fork_keeper(
+      {argv.data(), environment.data(), its_line.get(), its_output.get(),
+       command.identity ? &*command.identity : nullptr, its_errors.get(), command.passed});
   if (keeper < 0) return system_error("fork");
   // glibc 2.36 declares pidfd_open without C linkage.
   Descriptor end(static_cast<int>(syscall(SYS_pidfd_open, keeper, 0)));

@@ -22,6 +22,7 @@ namespace fettle::io {
 /// How much of a program's output is kept.
 inline constexpr std::size_t kProcessHeadMax = 256;
 inline constexpr std::size_t kProcessTailMax = 512;
+inline constexpr int kPassedDescriptor = 6;
 
 struct ProcessCommand {
   std::vector<std::string> argv;           // argv[0]: the program's absolute path
@@ -32,6 +33,7 @@ struct ProcessCommand {
   std::optional<Identity> identity{};  // nothing: this process's
   /// For ProcessEnd::only_stderr. The two streams may then be read in another order than written.
   bool tells_streams_apart = false;
+  int passed = -1;  // if it is open, the program gets a copy of it as kPassedDescriptor
 };
 
 struct ProcessEnd {

@@ -106,6 +106,19 @@ void Stream::make_handle(bool unix_socket) {
   timer_.emplace(loop_);
 }
 
+namespace {
+
+/// It is not open after a failure. The port is chosen at the connect, so it need not be unique.
+Descriptor socket_from(const SockAddress& source) {
+  Descriptor made(socket(source.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  const int on = 1;
+  setsockopt(made.get(), IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof on);
+  if (bind(made.get(), source.raw(), sizeof source.storage) != 0) made.reset();
+  return made;
+}
+
+}  // namespace
+
 void Stream::connect_tcp(const SockAddress& to, StreamEvents events, core::Duration timeout,
                          std::shared_ptr<TlsContext> tls, const std::string& server_name,
                          const std::string& protocol) {
@@ -116,6 +129,10 @@ void Stream::connect_tcp(const SockAddress& to, StreamEvents events, core::Durat
   make_handle(false);
   limit_opening(timeout);
   if (to.name != nullptr) return race(to);
+  if (const auto source = source_for_ ? source_for_(to) : std::nullopt) {
+    socket_ = socket_from(*source);
+    if (socket_.get() < 0) return end_later(End::Shortage, "cannot bind to " + to_string(*source));
+  }
   if (socket_.get() >= 0) {
     const int opened = uv_tcp_open(tcp_.get(), socket_.get());
     if (opened != 0) return end_later(End::Local, uv_strerror(opened));
@@ -138,7 +155,8 @@ void Stream::connect_tcp(const SockAddress& to, StreamEvents events, core::Durat
 /// Each attempt is a stream of its own. This one takes over the socket of the winner.
 void Stream::race(const SockAddress& to) {
   using Race = AddressRace<Stream>;
-  const auto start = [](Stream& attempt, const SockAddress& one, const Race::Ended& ended) {
+  const auto start = [this](Stream& attempt, const SockAddress& one, const Race::Ended& ended) {
+    attempt.choose_source(source_for_);
     attempt.connect_tcp(one, {.on_open = [ended] { ended(std::nullopt, ""); }, .on_end = ended},
                         kNoDeadline);
   };

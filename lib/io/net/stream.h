@@ -88,6 +88,10 @@ class Stream {
   /// connect_tcp() to a numeric address uses this socket, which may be of another network
   /// namespace.
   void use_socket(Descriptor socket) { socket_ = std::move(socket); }
+  /// connect_tcp() binds to the address that this returns for each destination. Nothing: the kernel
+  /// chooses. A failure to bind is End::Shortage.
+  using SourceFor = std::function<std::optional<SockAddress>(const SockAddress& to)>;
+  void choose_source(SourceFor source_for) { source_for_ = std::move(source_for); }
   void connect_unix(const std::string& path, StreamEvents events,
                     core::Duration timeout = kOpenTimeout);
   /// Takes over an accepted connection; with `tls` as the server of a mutual handshake.
@@ -124,6 +128,8 @@ class Stream {
   std::size_t backlog() const { return backlog_bytes_ + plain_.size(); }
   /// Numeric, without the port. Empty: it is no TCP connection, or has ended.
   std::string peer_ip() const;
+  /// The same of this side.
+  std::string local_ip() const;
   /// The first DNS name in the verified peer certificate; empty without TLS.
   const std::string& peer_name() const { return peer_.dns; }
   /// Likewise the first URI.
@@ -158,6 +164,7 @@ class Stream {
 
   Loop& loop_;
   Descriptor socket_;
+  SourceFor source_for_;
   Handle<uv_tcp_t> tcp_;
   Handle<uv_pipe_t> pipe_;
   std::unique_ptr<AddressRace<Stream>> race_;

@@ -37,14 +37,26 @@ void Stream::shut_writing() {
   if (uv_shutdown(request.get(), raw(), done) == 0) std::ignore = request.release();
 }
 
-std::string Stream::peer_ip() const {
-  SockAddress peer;
-  auto* address = reinterpret_cast<sockaddr*>(&peer.storage);
-  int size = sizeof peer.storage;
+namespace {
+
+std::string ip_of_side(const uv_tcp_t* tcp, decltype(&uv_tcp_getpeername) name_of_side) {
+  SockAddress side;
+  auto* address = reinterpret_cast<sockaddr*>(&side.storage);
+  int size = sizeof side.storage;
   std::array<char, INET6_ADDRSTRLEN> text{};
-  if (!tcp_ || uv_tcp_getpeername(tcp_.get(), address, &size) != 0) return "";
+  if (name_of_side(tcp, address, &size) != 0) return "";
   uv_ip_name(address, text.data(), text.size());
   return text.data();
+}
+
+}  // namespace
+
+std::string Stream::peer_ip() const {
+  return tcp_ ? ip_of_side(tcp_.get(), uv_tcp_getpeername) : "";
+}
+
+std::string Stream::local_ip() const {
+  return tcp_ ? ip_of_side(tcp_.get(), uv_tcp_getsockname) : "";
 }
 
 }  // namespace fettle::io
