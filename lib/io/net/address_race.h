@@ -24,7 +24,7 @@ class AddressRace {
 
   /// Called with no End if the attempt has connected.
   using Ended = std::function<void(std::optional<End>, const std::string&)>;
-  using Start = void (*)(Attempt&, const SockAddress&, const Ended&);
+  using Start = std::function<void(Attempt&, const SockAddress&, const Ended&)>;
   /// `winner` is null if all attempts failed; the other arguments then say why. It must destroy
   /// the race.
   using Done = std::function<void(Attempt* winner, End, const std::string&)>;
@@ -34,7 +34,7 @@ class AddressRace {
         to_(to),
         addresses_(each_of(to)),
         first_has_accepted_(to.name->first_has_accepted),
-        start_(start),
+        start_(std::move(start)),
         done_(std::move(done)),
         timer_(loop) {}
 
