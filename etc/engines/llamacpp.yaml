@@ -18,7 +18,7 @@ engines:
     commands: ["llama-server*", llama serve, llama server]
     ports: [8080, 9931]
     only_http: true
-    host: {flags: [--host], variable: LLAMA_ARG_HOST, default: 127.0.0.1, names: first}
+    host: {flags: [--host], variable: LLAMA_ARG_HOST, default: 127.0.0.1, names: first, checks_header: connection}
     port: {flags: [--port], variable: LLAMA_ARG_PORT}
     certificate: {flags: [--ssl-cert-file], variable: LLAMA_ARG_SSL_CERT_FILE}
     parts:

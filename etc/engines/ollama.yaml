@@ -17,7 +17,7 @@ engines:
     ports: [11434]
     only_http: true
     address: {variable: OLLAMA_HOST, default: "127.0.0.1:11434"}
-    host: {wildcard: both}
+    host: {wildcard: both, checks_header: listener}
     loads_on_demand: true
     probes:
       - {name: live, kind: http, path: /api/version, start_period: 15m}

@@ -41,6 +41,7 @@ struct EngineSetting {
 struct HostBinding {
   std::string names = "ipv4";
   std::string wildcard = "usual";
+  std::string checks_header = "never";    // when it refuses a foreign `Host`
   std::vector<std::string> inherited_by;  // flags whose default is that host
 };
 

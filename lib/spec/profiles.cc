@@ -80,6 +80,7 @@ void take_plain_keys(Reader& reader, Engine& engine) {
   }
   take("host.names", engine.binding.names, core::text_option);
   take("host.wildcard", engine.binding.wildcard, core::text_option);
+  take("host.checks_header", engine.binding.checks_header, core::text_option);
   take("host.inherited_by", engine.binding.inherited_by, core::list_option);
   take("config_flags", engine.config_flags, core::list_option);
   take("immovable_with", engine.immovable_with, core::list_option);
@@ -139,6 +140,9 @@ const std::vector<core::OptionSpec>& profile_keys() {
       {.name = "host.wildcard",
        .doc = "which IP versions `0.0.0.0` and `::` take; default: usual",
        .words = {"usual", "both", "own"}},
+      {.name = "host.checks_header",
+       .doc = "what must be on loopback for it to refuse a foreign `Host`; default: never",
+       .words = {"never", "listener", "connection"}},
       texts("host.inherited_by", "the flags of other listeners whose default is its address"),
       texts("port.flags", "the same for its port"),
       {.name = "port.variable", .doc = "the variable that sets its port"},
