@@ -118,7 +118,9 @@ void Performer::save() {
 
 void Performer::carry_out(executor::Act& effect) {
   const core::TaskKey key = effect.task.key;
-  if (auto result = instead_(effect.task)) return feed(executor::Acted{key, *std::move(result)});
+  for (const Instead& instead : instead_) {
+    if (auto result = instead(effect.task)) return feed(executor::Acted{key, *std::move(result)});
+  }
   auto made = actions::make(effect.task.action, context_);
   if (!made) {
     return feed(executor::Acted{key, {core::TaskState::Refused, made.error().what, {}}});

@@ -45,7 +45,7 @@ class Performer {
   void cancel_without_leader(const core::TaskKey& key);
   /// If `instead` returns a result for a leader's task, that is its answer, and nothing is done.
   using Instead = std::function<std::optional<core::TaskResult>(const core::Task&)>;
-  void ask_before_acting(Instead instead) { instead_ = std::move(instead); }
+  void ask_before_acting(Instead instead) { instead_.push_back(std::move(instead)); }
   void use_container_socket(std::string path) { door_.use_container_socket(std::move(path)); }
   actions::Door& door() { return door_; }
   void use_gateway_socket(std::string path) { context_.gateway_socket = std::move(path); }
@@ -84,7 +84,7 @@ class Performer {
   core::HostClock clock_;
   std::map<core::TaskKey, std::unique_ptr<actions::Action>> acting_;
   std::map<core::TaskKey, std::function<void(core::TaskResult)>> without_leader_;  // of acting_
-  Instead instead_ = [](const core::Task&) { return std::nullopt; };
+  std::vector<Instead> instead_;
   std::vector<core::executor::Journal> unsaved_;
   bool saving_ = false;
   std::deque<core::executor::Event> waiting_;

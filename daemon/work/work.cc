@@ -107,6 +107,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
     }
     return spec::unlisted_parts(roles, listed);
   };
+  performer_.ask_before_acting(std::bind_front(&UnitReports::instead_of, &units_));
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
   performer_.replace_runners_by([this](core::RunnerOrder order, core::RunnerOrder::Done done) {
     causes_.ends_process_of(order.node);
@@ -135,6 +136,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   outages_.keep_in(loop, parser, config_.data_dir);
   warnings_.insert(outages_.reports().begin(), outages_.reports().end());
   warnings_.merge(data_disk_.problems());
+  warnings_.merge(units_.problems());
   warnings_.merge(leaderless_.repair().report());
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
 }
@@ -230,6 +232,8 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     warnings_.merge(triggers_.problems());
     warnings_.merge(observer_.start_obstacles());
     warnings_.merge(data_disk_.problems());
+    warnings_.merge(units_.problems());
+    units_.read();
     warnings_.merge(leaderless_.repair().report());
     if (outage_news || warnings_ != before) tell_lacks();
     if (!ready_ || !open_alerts_.take_due(io::Loop::now())) return;

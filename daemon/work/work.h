@@ -24,6 +24,7 @@
 #include "daemon/work/performer.h"
 #include "daemon/work/replica_reporter.h"
 #include "daemon/work/trigger_watcher.h"
+#include "daemon/work/unit_reports.h"
 #include "io/clients/http_post.h"
 #include "probes/host/host_context.h"
 
@@ -158,6 +159,7 @@ class Work final : public api::Backend {
   ContainerCheck::Problems container_problems_;
   core::Behind behind_;
   DataDisk data_disk_;
+  UnitReports units_{loop_, parser_, config_.self};
   io::Timer counting_;
   io::Timer judging_;
   io::Timer readying_;

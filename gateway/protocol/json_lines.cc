@@ -37,9 +37,9 @@ constexpr Names<9> names(RequestResult /*of*/) {
   return {"running", "waiting", "rescuing", "ok", "saved", "lost", "refused", "rejected", "left"};
 }
 // The alternatives of a variant. It is written as an object with one of these keys.
-constexpr Names<9> names(const Order* /*of*/) {
-  return {"configure", "keep_only", "set",           "suspicions", "end_attempts",
-          "survey",    "follow",    "list_requests", "end_request"};
+constexpr Names<10> names(const Order* /*of*/) {
+  return {"configure", "keep_only", "set",           "suspicions",  "end_attempts",
+          "survey",    "follow",    "list_requests", "end_request", "listen_at"};
 }
 constexpr Names<2> names(const Report* /*of*/) { return {"attempt", "rescue"}; }
 constexpr Names<2> names(const std::variant<Saved, Lost>* /*of*/) { return {"saved", "lost"}; }
@@ -86,6 +86,9 @@ void each(Is<Suspicions> auto& v, auto&& f) {
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<EndRequest> auto& v, auto&& f) { f("id", v.id); }
+void each(Is<ListenAt> auto& v, auto&& f) {
+  f("engine_port", v.engine_port), f("addresses", v.addresses);
+}
 void each(Is<Survey> auto& v, auto&& f) {
   f("service", v.service), f("requests", v.requests), f("config", v.config);
   f("traffic", v.traffic);

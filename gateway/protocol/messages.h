@@ -186,6 +186,15 @@ struct EndRequest {
   std::string id;
 };
 
+/// From `fettle follow-unit`: the owner's unit decides where the service in its engine's place
+/// listens. This is saved, and holds until a Configure has other addresses than the one before.
+/// The reply has the service's status, with its `config`.
+struct ListenAt {
+  std::uint16_t engine_port = 0;  // of one of the service's servers
+  /// Nothing: as configured. Empty: nowhere, because the engine runs without Fettle.
+  std::optional<std::vector<std::string>> addresses;
+};
+
 /// The connection gets no reply. It gets a Report for each attempt and rescue from now on, of all
 /// services. The gateway closes it if more than 8 MiB wait there.
 struct Follow {
@@ -198,7 +207,7 @@ struct Follow {
 };
 
 using Order = std::variant<Configure, KeepOnly, SetServer, Suspicions, EndAttempts, Survey, Follow,
-                           ListRequests, EndRequest>;
+                           ListRequests, EndRequest, ListenAt>;
 
 /// How one attempt at one server ended.
 enum class AttemptEnd : std::uint8_t {

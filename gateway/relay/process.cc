@@ -18,7 +18,7 @@ constexpr Duration kLastWordsFor = std::chrono::milliseconds(300);
 
 bool changes_list(const Order& order) {
   return std::holds_alternative<Configure>(order) || std::holds_alternative<KeepOnly>(order) ||
-         std::holds_alternative<SetServer>(order);
+         std::holds_alternative<SetServer>(order) || std::holds_alternative<ListenAt>(order);
 }
 
 }  // namespace
@@ -94,8 +94,13 @@ Status Process::run() {
 Reply Process::carry_out(const Order& order) {
   const auto* configure = std::get_if<Configure>(&order);
   const auto is_valid = [](const std::string& listen) { return parse_listen(listen).has_value(); };
-  if (configure != nullptr && !(is_valid(configure->service.listen) &&
-                                std::ranges::all_of(configure->service.also_listen, is_valid))) {
+  std::vector<std::string> addresses;
+  if (const auto* at = std::get_if<ListenAt>(&order)) addresses = at->addresses.value_or(addresses);
+  if (configure != nullptr) {
+    addresses = configure->service.also_listen;
+    addresses.push_back(configure->service.listen);
+  }
+  if (!std::ranges::all_of(addresses, is_valid)) {
     return {.error = "`listen` must be a numeric address with a port, such as 127.0.0.1:8080"};
   }
   Reply reply = services_.carry_out(order);
@@ -106,18 +111,21 @@ Reply Process::carry_out(const Order& order) {
 void Process::handle(Result<Order> order, const Control::Respond& respond) {
   Reply reply = order ? carry_out(*order) : Reply{.error = order.error().what};
   reap(older_);
-  if (reply.error.empty() && !reply.status && !reply.requests) control_.pass_on(*order);
+  const bool is_change = reply.error.empty() && changes_list(*order);
+  if (is_change) front_.follow_services();
+  if (is_change || (reply.error.empty() && !reply.status && !reply.requests))
+    control_.pass_on(*order);
   reply.process = id_;
   reply.version = options_.version;
   reply.older_runs = !older_.empty();
   reply.save_fails = list_.failure();
-  if (reply.status) reply.status->listen_fails = front_.failure_at(reply.status->listen);
-  if (reply.status && std::get<Survey>(*order).requests) {
+  if (reply.status && !reply.status->listen.empty())
+    reply.status->listen_fails = front_.failure_at(reply.status->listen);
+  if (reply.status && !is_change && std::get<Survey>(*order).requests) {
     return list_attempts(std::make_shared<Listing>(
         Listing{std::get<Survey>(*order).service, RunningLines(std::move(reply)), respond}));
   }
-  if (!reply.error.empty() || !changes_list(*order)) return respond(to_line(reply));
-  front_.follow_services();
+  if (!is_change) return respond(to_line(reply));
   list_.save([respond, line = to_line(reply)] { respond(line); });
 }
 

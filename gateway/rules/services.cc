@@ -38,6 +38,17 @@ Status check(const ServiceConfig& config) {
   return {};
 }
 
+std::vector<std::string> addresses_of(const ServiceConfig& config) {
+  std::vector<std::string> all = config.also_listen;
+  if (!config.listen.empty()) all.insert(all.begin(), config.listen);
+  return all;
+}
+
+void set_addresses(ServiceConfig& config, const std::vector<std::string>& all) {
+  config.listen = all.empty() ? "" : all.front();
+  config.also_listen.assign(all.begin() + (all.empty() ? 0 : 1), all.end());
+}
+
 }  // namespace
 
 Reply Services::carry_out(const Order& order) {
@@ -67,11 +78,45 @@ Status Services::carry_out(const Configure& order, Reply& /*reply*/) {
   }
   auto& service = services_[order.service.name];
   if (!service) service = std::make_shared<Service>(outside_, attempt_ids_);
-  service->configure(order.service);
-  std::erase_if(newest_, [&](const auto& one) {
-    return one.second == order.service.name && one.first != order.service.listen;
-  });
+  const auto followed = followed_.find(order.service.name);
+  if (followed != followed_.end() && followed->second.configured != addresses_of(order.service))
+    followed_.erase(followed);
+  configure(*service, order.service);
   return {};
+}
+
+void Services::configure(Service& service, ServiceConfig config) {
+  if (const auto followed = followed_.find(config.name); followed != followed_.end())
+    set_addresses(config, followed->second.order.addresses.value_or(addresses_of(config)));
+  std::erase_if(newest_, [&](const auto& one) {
+    return one.second == config.name && one.first != config.listen;
+  });
+  service.configure(config);
+}
+
+ServiceConfig Services::configured(const Service& service) const {
+  ServiceConfig config = *service.config();
+  if (const auto followed = followed_.find(config.name); followed != followed_.end())
+    set_addresses(config, followed->second.configured);
+  return config;
+}
+
+Status Services::carry_out(const ListenAt& order, Reply& reply) {
+  const auto found = std::ranges::find_if(services_, [&](const auto& one) {
+    const std::vector<ServerConfig>& servers = one.second->config()->servers;
+    return std::ranges::count(servers, order.engine_port, &ServerConfig::port) > 0;
+  });
+  if (found == services_.end())
+    return fail(Code::NotFound, "the gateway has no service for that engine");
+  Service& service = *found->second;
+  const ServiceConfig config = configured(service);
+  const std::vector<std::string> before = addresses_of(*service.config());
+  followed_.erase(config.name);
+  if (order.addresses) followed_[config.name] = {order, addresses_of(config)};
+  configure(service, config);
+  // The requests that wait came through an address which the owner has closed.
+  if (addresses_of(*service.config()) != before) service.fail_all(Lost::Shutdown);
+  return carry_out(Survey{.service = config.name, .config = true}, reply);
 }
 
 Status Services::carry_out(const KeepOnly& order, Reply& /*reply*/) {
@@ -79,6 +124,7 @@ Status Services::carry_out(const KeepOnly& order, Reply& /*reply*/) {
     if (std::ranges::find(order.services, entry.first) != order.services.end()) return false;
     removed_.push_back(entry.second);
     refusals_.erase(entry.first);
+    followed_.erase(entry.first);
     newest_.erase(entry.second->config()->listen);
     return true;
   });
@@ -109,7 +155,7 @@ Status Services::carry_out(const EndAttempts& order, Reply& /*reply*/) {
 Status Services::carry_out(const Survey& order, Reply& reply) {
   FETTLE_TRY(const Service* service, find(order.service));
   reply.status = service->status(order.traffic);
-  if (order.config) reply.status->config = *service->config();
+  if (order.config) reply.status->config = configured(*service);
   if (departure.phase() == Departure::Phase::Left)
     reply.status->left_until_ms = service->config()->maintained_until_ms;
   const Refusals& refusals = refusals_[order.service];
@@ -154,7 +200,8 @@ std::string Services::count_refusal(const std::string& listener, RefusalReason w
 std::vector<Order> Services::saved() const {
   std::vector<Order> orders;
   for (const auto& [name, service] : services_) {
-    orders.emplace_back(Configure{*service->config()});
+    orders.emplace_back(Configure{configured(*service)});
+    if (followed_.contains(name)) orders.emplace_back(followed_.at(name).order);
     for (const auto& server : service->pool.servers) {
       orders.emplace_back(SetServer{name, server->config.name, server->admin, server->weight});
     }
@@ -165,9 +212,7 @@ std::vector<Order> Services::saved() const {
 std::set<std::string> Services::listeners() const {
   std::set<std::string> listeners;
   for (const auto& [name, service] : services_) {
-    const ServiceConfig& config = *service->config();
-    listeners.insert(config.listen);
-    listeners.insert(config.also_listen.begin(), config.also_listen.end());
+    for (const std::string& address : addresses_of(*service->config())) listeners.insert(address);
   }
   return listeners;
 }

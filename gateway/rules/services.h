@@ -69,6 +69,15 @@ class Services final : public Pinned {
     std::uint64_t requests = 0;  // lost ones that their service has not counted
   };
 
+  /// A service that does not listen as it was configured.
+  struct Followed {
+    ListenAt order;
+    std::vector<std::string> configured;  // its addresses by the last Configure
+  };
+
+  [[nodiscard]] ServiceConfig configured(const Service& service) const;
+  void configure(Service& service, ServiceConfig config);
+  Status carry_out(const ListenAt& order, Reply& reply);
   Status carry_out(const Configure& order, Reply& reply);
   Status carry_out(const KeepOnly& order, Reply& reply);
   Status carry_out(const SetServer& order, Reply& reply);
@@ -87,6 +96,7 @@ class Services final : public Pinned {
   std::vector<std::weak_ptr<std::function<void()>>> waiting_;  // for the next tick
   std::map<std::string, std::string> newest_;                  // by listener: a service
   std::map<std::string, Refusals> refusals_;                   // by service
+  std::map<std::string, Followed> followed_;                   // by service
   std::map<std::string, std::shared_ptr<Service>> services_;
   std::vector<std::shared_ptr<Service>> removed_;  // until their requests have ended
 };

@@ -12,6 +12,7 @@
 #include "core/paging/node_text.h"
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/unwatched_units.h"
 #include "core/state/time_words.h"
 #include "spec/advised_commands.h"
 
@@ -43,6 +44,13 @@ class ServiceReader {
       return {{Condition::Down, "has no node", "None was discovered so far.",
                "Fettle adds each node that it discovers.", "Start its servers."},
               "Nobody is served."};
+    }
+    const core::NodeSpec& first = service_.nodes.front();
+    if (const std::string* why = core::why_unwatched(state_, first);
+        why != nullptr && service_.nodes.size() == 1) {
+      return {{Condition::Unknown, "is not watched", *why, "Fettle neither relays nor repairs it.",
+               "Remove the cause, and run: systemctl restart " + first.unit},
+              "Clients reach the engine directly. It is not known whether they are served."};
     }
     ServiceSummary all = service_.nodes.size() == 1 ? of_only_node() : of_replicas();
     add_outage(all);

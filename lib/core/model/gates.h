@@ -193,6 +193,8 @@ inline constexpr std::uint32_t kGateDiagnosis = 7;
 inline constexpr std::uint32_t kGatePlainAlerts = 7;
 
 // Level 8: not released yet.
+/// A node whose unit runs without Fettle is in maintenance (repair/unwatched_units.h).
+inline constexpr std::uint32_t kGateUnwatchedUnits = 8;
 /// A gateway's crash is an incident (health/gateway_crashes.h), and a gateway knows which nodes may
 /// serve without fettled (GatewayNode::last_resort).
 inline constexpr std::uint32_t kGateLoneGateway = 8;

@@ -15,6 +15,7 @@
 #include "core/repair/restarts.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/start_obstacles.h"
+#include "core/repair/unwatched_units.h"
 
 namespace fettle::core {
 namespace {
@@ -109,8 +110,8 @@ void add_forbidden_units(const State& state, Lacks& lacks) {
   }
 }
 
-/// A member's disk and its start obstacles each keep one incident while their texts change, so that
-/// a turn for the worse is not announced as solved.
+/// A member's disk, its start obstacles and its unwatched units each keep one incident while their
+/// texts change, so that a turn for the worse is not announced as solved.
 void update_host_troubles(Applying& ap, const MemberFacts& member, Lacks& lacks) {
   const auto keep = [&](const std::string& thing, const std::string& text, Severity severity) {
     const Concern about{.trouble = Trouble::Lacks, .thing = thing};
@@ -122,12 +123,18 @@ void update_host_troubles(Applying& ap, const MemberFacts& member, Lacks& lacks)
     const bool full = member.lacks.contains(full_disk_key(member.name));
     keep(disk->first, disk->second, full ? Severity::Critical : Severity::Warning);
   }
+  for (const auto& [thing, text] : member.lacks) {
+    if (ap.state.level >= kGateUnwatchedUnits && thing.starts_with(kUnwatchedKey))
+      keep(thing, text, Severity::Critical);
+  }
   const std::string obstacles = start_obstacle_alert(ap.state, member);
   if (!obstacles.empty()) keep("obstacles/" + member.name, obstacles, Severity::Warning);
 }
 
 /// The text of a host's trouble ends with what Fettle does meanwhile, which is over then.
 std::string solved_text(const State& state, const Concern& about) {
+  if (about.thing.starts_with(kUnwatchedKey))
+    return about.thing.substr(about.thing.rfind('/') + 1) + " runs with Fettle again";
   const std::string text = words_of(state, about);
   const bool of_host =
       about.thing.starts_with(disk_key("")) || about.thing.starts_with("obstacles/");
@@ -177,6 +184,7 @@ NeededThings needed_at(const State& state, const std::string& member) {
 }
 
 void tell_lacks(Applying& ap) {
+  follow_unwatched_units(ap);
   Lacks lacks;
   add_forbidden_units(ap.state, lacks);
   for (const auto& [what, why] : foreseen_refusals(ap.state))

@@ -69,6 +69,7 @@ void fields(Archive& ar, PlannedWork& v) {
   since(ar, kGateWhatIsLeft, v.life);
   since(ar, kGateStopTable, v.until_restored);
   since(ar, kGateHostMaintenance, v.of_host, v.at_once);
+  since(ar, kGateUnwatchedUnits, v.of_unwatched);
 }
 template <typename Archive>
 void fields(Archive& ar, CanaryStand& v) {

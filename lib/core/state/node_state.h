@@ -75,6 +75,7 @@ struct PlannedWork {
   bool until_restored = false;  // a restart of the node does not end it
   bool of_host = false;         // it ends with the maintenance of the node's hosts
   bool at_once = false;         // the order has checked the capacity, so it waits for no limit
+  bool of_unwatched = false;    // it ends once the node's unit runs with Fettle again
 };
 
 /// An operator's stop, restart or deploy of a node (health/planned_stops.h).
