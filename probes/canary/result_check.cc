@@ -49,17 +49,16 @@ core::TextKind kind_of_outputs(const core::Fingerprint& result) {
   return gateway::kind_of_text(text);
 }
 
-/// The result is far from the node's own past, and it or users' responses have stopped looking as
-/// they did.
+/// The result is far from the node's baseline, and it or users' responses have lost their words.
 bool is_nonsense(const core::AgreementReport& found, const core::Reference& reference,
-                 core::Time unlike_at) {
+                 core::Time wordless_at) {
   if (!found.differs || !found.result || !reference.own ||
       core::distance_between(*reference.own, *found.result) <= core::kAnotherModel)
     return false;
   const core::TextKind kind = kind_of_outputs(*found.result);
   const bool has_no_words = kind == core::TextKind::Jumble || kind == core::TextKind::Signs;
   return (has_no_words && kind != kind_of_outputs(*reference.own)) ||
-         (unlike_at != core::Time{} && io::Loop::now() - unlike_at < std::chrono::hours(1));
+         (wordless_at != core::Time{} && io::Loop::now() - wordless_at < std::chrono::hours(1));
 }
 
 }  // namespace
@@ -371,6 +370,18 @@ core::AgreementReport ResultCheck::report() {
   return report;
 }
 
+/// Pass: the difference is only a warning. An operator may change a running engine, as by an
+/// adapter, so with no replica to compare with and to take over, only nonsense is a fault.
+Outcome ResultCheck::outcome_of_difference() {
+  // This member need not observe the replicas, whose results it then knows from the cluster.
+  const bool is_only_node = node_.peers().empty() && !reference().peers;
+  if (is_only_node && changed_while_running() &&
+      is_nonsense(compared().found, reference(), node_.users().activity.wordless_at))
+    return Outcome::Nonsense;
+  const bool is_fault = hints_.enforced || (!is_only_node && changed_while_running());
+  return is_fault ? Outcome::Differs : Outcome::Pass;
+}
+
 /// Makes of a canary that has passed what the comparisons call for.
 void ResultCheck::judge(Look& look) {
   const bool current = generation_ == hints_.generation && models_.contains(choice_.model);
@@ -378,13 +389,7 @@ void ResultCheck::judge(Look& look) {
   if (look.agreement.differs || look.agreement.result) look.agreement.generation = generation_;
   if (look.agreement.differs) {
     const bool of_this_model = compared().found.differs || has_depth_fault();
-    if (of_this_model && !hints_.only_warns && (hints_.enforced || changed_while_running())) {
-      // An only node that merely differs is better than none, and gets no restart.
-      const bool is_useless =
-          node_.peers().empty() && changed_while_running() &&
-          is_nonsense(compared().found, reference(), node_.users().activity.unlike.at);
-      look.outcome = is_useless ? Outcome::Nonsense : Outcome::Differs;
-    }
+    if (of_this_model && !hints_.only_warns) look.outcome = outcome_of_difference();
     look.detail = shortened(look.agreement.text, kDetailBytesMax);
   } else if (!current || !compared().done || compared().load != load()) {
     const std::string obstacle = current ? compared().obstacle : "";

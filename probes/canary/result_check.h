@@ -84,6 +84,7 @@ class ResultCheck {
 
   bool has_depth_fault() const { return depth_model_ == choice_.model && !depth_.fault().empty(); }
   bool changed_while_running();
+  core::Outcome outcome_of_difference();
   core::AgreementReport report();
   void judge(Look& look);
 

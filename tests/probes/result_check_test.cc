@@ -56,7 +56,35 @@ TEST_F(ResultCheckTest, AsksSixQuestionsWithoutATemplateAndThenRests) {
   }
 }
 
+TEST_F(ResultCheckTest, AnOnlyNodeWhoseResultsChangeAndMakeSenseGetsAWarning) {
+  Node& one = known("llamacpp");
+  one.replay("llamacpp", "logprobs_damaged");
+  ++agreement_.round;
+  const Look look = probe(one);
+  EXPECT_EQ(look.outcome, Outcome::Pass);
+  EXPECT_TRUE(look.agreement.differs);
+  core::Reference& reference = agreement_.references.front();
+  reference.peers = reference.own;
+  EXPECT_TRUE(ends(one, Outcome::Differs)) << "it has replicas that only other members observe";
+}
+
+TEST_F(ResultCheckTest, AnOnlyNodeWhoseResultsLoseTheirWordsWritesNonsense) {
+  Node& one = known("llamacpp");
+  const auto writes = [&](const std::string& text) {
+    one.on(kCompletions, chat_response(text));
+    ++agreement_.round;
+    return probe(one).outcome;
+  };
+  EXPECT_EQ(writes(" a small boat"), Outcome::Pass);
+  EXPECT_EQ(writes("xQ7fZk2LpW"), Outcome::Nonsense);
+  users_[one.name].activity.unlike.at = io::Loop::now();
+  EXPECT_EQ(writes(" a small boat"), Outcome::Pass) << "users get another language";
+  users_[one.name].activity.wordless_at = io::Loop::now();
+  EXPECT_EQ(writes(" a small boat"), Outcome::Nonsense);
+}
+
 TEST_F(ResultCheckTest, ADamagedNodeIsAskedTwiceAndFailsUntilItAgreesAgain) {
+  const auto peer = context_.memory->join("chat", "peer");
   for (const std::string engine : {"llamacpp", "ollama"}) {
     agreement_.references.clear();
     Node& one = known(engine);
@@ -73,6 +101,7 @@ TEST_F(ResultCheckTest, ADamagedNodeIsAskedTwiceAndFailsUntilItAgreesAgain) {
 }
 
 TEST_F(ResultCheckTest, AModelThatOllamaHasPulledAnewMayDifferOnPurpose) {
+  const auto peer = context_.memory->join("chat", "peer");
   Node& one = known("ollama");
   one.replay("ollama", "logprobs_damaged");
   ++agreement_.round;
@@ -84,6 +113,7 @@ TEST_F(ResultCheckTest, AModelThatOllamaHasPulledAnewMayDifferOnPurpose) {
 }
 
 TEST_F(ResultCheckTest, ARestartMayHaveBroughtOtherWeights) {
+  const auto peer = context_.memory->join("chat", "peer");
   Node& one = known("llamacpp");
   one.replay("llamacpp", "logprobs_damaged");
   context_.memory->interrupt("chat", one.name);
@@ -95,6 +125,7 @@ TEST_F(ResultCheckTest, ARestartMayHaveBroughtOtherWeights) {
 }
 
 TEST_F(ResultCheckTest, WhatWasFoundIsVoidOnceThePastIsDropped) {
+  const auto peer = context_.memory->join("chat", "peer");
   Node& one = known("llamacpp");
   one.replay("llamacpp", "logprobs_damaged");
   ++agreement_.round;
@@ -225,6 +256,7 @@ TEST_F(ResultCheckTest, ANumberThatHealthyNodesRecallIsMissedInSixDifferentPromp
 }
 
 TEST_F(ResultCheckTest, ADifferenceFailsNoCanaryWhereItOnlyWarns) {
+  const auto peer = context_.memory->join("chat", "peer");
   Node& one = known("llamacpp");
   one.replay("llamacpp", "logprobs_damaged");
   agreement_.only_warns = true;

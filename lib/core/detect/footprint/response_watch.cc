@@ -106,6 +106,7 @@ void ResponseWatch::take_text(const EndedRequest& request, Time at) {
   if (!texts_[request.model].calls_after(request.text, at)) return;
   doubt(request.model, at);
   activity_.unlike = activity_.trouble;
+  if (request.text != TextKind::OtherScript) activity_.wordless_at = at;
 }
 
 void ResponseWatch::count_wrong(std::uint64_t model, Time at) {

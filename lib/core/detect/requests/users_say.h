@@ -42,6 +42,7 @@ struct UserActivity {
   bool is_compared = false;  // a rollout measures how fast the node serves them
   ModelTrouble trouble{};    // any that a canary can check
   ModelTrouble unlike{};     // responses looked unlike the earlier ones
+  Time wordless_at{};        // they did so by having no words, and not by another script
 };
 
 /// How a node serves its users, by their requests: as the result of a probe.
