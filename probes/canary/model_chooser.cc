@@ -116,7 +116,7 @@ void ModelChooser::choose_from(ModelList list) {
     if (loaded && served.size() < NodeRecord::kModelsMax) served.insert(model.id);
   }
   if (server_ == Server::LlamaRouter || server_ == Server::LmStudio) return at_router(list);
-  if (server_ == Server::LlamaCpp) return at_llamacpp(name_in(list), context);
+  if (server_ == Server::LlamaCpp) return at_llamacpp(name_in(list), context, list.base().bytes);
   offer({.model = name_in(list), .context = context});
 }
 
@@ -180,8 +180,9 @@ void ModelChooser::offer(ModelChoice choice) {
   chosen_(std::move(choice));
 }
 
-void ModelChooser::at_llamacpp(const std::string& model, std::int64_t context) {
-  client_.fetch(root_.prefix + "/props", [this, model, context](const io::HttpAnswer& answer) {
+void ModelChooser::at_llamacpp(const std::string& model, std::int64_t context, std::int64_t bytes) {
+  client_.fetch(root_.prefix + "/props", [this, model, context,
+                                          bytes](const io::HttpAnswer& answer) {
     const nlohmann::json props = parse_json(answer.body);
     const bool asleep = field(props, "is_sleeping") == true;
     if (asleep) {
@@ -191,7 +192,7 @@ void ModelChooser::at_llamacpp(const std::string& model, std::int64_t context) {
     } else if (props.contains("build_info")) {
       const std::string identity = text_field(props, "build_info") +
                                    text_field(props, "model_path") +
-                                   text_field(props, "chat_template");
+                                   text_field(props, "chat_template") + std::to_string(bytes);
       node_.record().identify(node_.record().model(model).identity, stable_hash(identity));
     }
     node_.record().can_sleep = props.contains("is_sleeping");

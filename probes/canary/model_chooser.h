@@ -29,7 +29,7 @@ class ModelChooser {
   void follow_rename(const ModelList& list);
   std::optional<std::string> missing_model(const ModelList& list);
   std::string name_in(const ModelList& list) const;
-  void at_llamacpp(const std::string& model, std::int64_t context);
+  void at_llamacpp(const std::string& model, std::int64_t context, std::int64_t bytes);
   void at_router(const ModelList& list);
   void load_at_router(const ModelList& list);
   void at_ollama(ModelList list);

@@ -97,6 +97,7 @@ std::optional<ModelList> parse_model_list(std::string_view body) {
     model.context = std::max(integer_field(entry, "max_model_len"),
                              integer_field(field(entry, "meta"), "n_ctx"));
     model.created = integer_field(entry, "created");
+    model.bytes = integer_field(field(entry, "meta"), "size");
     model.adapter = !text_field(entry, "parent").empty();
     if (list.server == Server::LlamaRouter) {
       const nlohmann::json& status = field(entry, "status");

@@ -38,6 +38,7 @@ struct ListedModel {
   core::RequestKind serves = core::RequestKind::Unknown;
   std::int64_t context = 0;  // tokens of one request; 0: not told
   std::int64_t created = 0;  // at Ollama: when it was last pulled or created
+  std::int64_t bytes = 0;    // of its weights, at llama.cpp; 0: not told
 };
 
 struct ModelList {

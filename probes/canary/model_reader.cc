@@ -25,7 +25,10 @@ NodeModels models_in(const ModelList& list) {
   }
   if (list.server == Server::LlamaCpp && list.models.size() == 1) {
     const std::string& id = list.models.front().id;
-    if (lower_case(id).ends_with(".gguf")) models.file = id.substr(id.find_last_of("/\\") + 1);
+    if (lower_case(id).ends_with(".gguf")) {
+      models.file =
+          id.substr(id.find_last_of("/\\") + 1) + " " + std::to_string(list.models.front().bytes);
+    }
   }
   return models;
 }

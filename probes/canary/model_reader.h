@@ -17,7 +17,7 @@ struct NodeModels {
   std::set<std::string> names;  // of models, aliases and adapters
   /// Nothing: it loads no models on demand.
   std::optional<std::set<std::string>> loaded;
-  /// Of a llama.cpp with one model, which serves any name: that model's ID without its folder.
+  /// Of a llama.cpp with one model, which serves any name: the name and size of its file.
   std::string file;
   std::set<std::string> remote;  // of `names`, in lower case: Ollama relays them to another host
   std::uint64_t remote_of = 0;   // a hash of the list for which `remote` was read

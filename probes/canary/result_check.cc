@@ -125,6 +125,10 @@ void ResultCheck::note_speed() {
 /// A comparison is due at once after a restart, and when the group calls for one.
 void ResultCheck::follow_hints() {
   const bool dropped = std::exchange(generation_, hints_.generation) != hints_.generation;
+  // An operator or a rollout has dropped the baselines, and so said that the model is new.
+  if (dropped && !models_.empty() &&
+      std::ranges::none_of(hints_.references, [](const auto& one) { return one.own.has_value(); }))
+    node_.record().has_changed = true;
   std::erase_if(models_, [&](const auto& known) {
     return dropped ||
            (known.first != choice_.model && !node_.record().served.contains(known.first));

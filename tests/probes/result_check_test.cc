@@ -138,6 +138,30 @@ TEST_F(ResultCheckTest, WhatWasFoundIsVoidOnceThePastIsDropped) {
   EXPECT_EQ(look.agreement.generation, 1U);
 }
 
+TEST_F(ResultCheckTest, AcceptedResultsRenewTheProof) {
+  Node& one = known("llamacpp");
+  const auto record = context_.memory->join("chat", one.name);
+  ++agreement_.generation;
+  probe(one);
+  EXPECT_FALSE(record->has_changed) << "a rollout that keeps the model keeps the baselines";
+  agreement_.references.clear();
+  ++agreement_.generation;
+  probe(one);
+  EXPECT_TRUE(record->has_changed);
+}
+
+TEST_F(ResultCheckTest, AnotherFileAtTheModelsPathRenewsTheProof) {
+  Node& one = known("llamacpp");
+  const auto record = context_.memory->join("chat", one.name);
+  probe(one);
+  EXPECT_FALSE(record->has_changed);
+  nlohmann::json list = parse_json(one.response_to({"GET /v1/models"}).body);
+  list["data"][0]["meta"]["size"] = 1;
+  one.on("GET /v1/models", {200, dump_json(list)});
+  probe(one);
+  EXPECT_TRUE(record->has_changed);
+}
+
 TEST_F(ResultCheckTest, ANodeThatTurnsOutToDifferFromItsPeersHasNotChanged) {
   Node& one = known("llamacpp");
   Node& other = node("llamacpp", "ready");

@@ -86,14 +86,14 @@ void ModelWatcher::take(Watched& server, core::Time began, Result<probes::NodeMo
   server.due = io::Loop::now() + (models->loaded ? kLoadedEvery : kListEvery);
   server.read_at = began;
   if (!server.models || server.models->names != models->names ||
-      server.models->remote != models->remote)
+      server.models->remote != models->remote || server.models->file != models->file)
     names_changed_ = true;
   if (server.models && server.models->loaded != models->loaded) loaded_changed_ = true;
   server.models = std::move(*models);
   if (std::exchange(server.is_awaited, false)) changed_(false);
 }
 
-/// A model's file may lie in another folder on each host.
+/// The spec makes these servers replicas, and their file may lie in another folder on each host.
 ModelWatcher::ByServer ModelWatcher::names() const {
   std::map<std::string, std::set<std::string>> by_file;
   for (const auto& [name, server] : servers_) {

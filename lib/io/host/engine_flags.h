@@ -10,8 +10,9 @@
 namespace fettle::io {
 
 struct EngineFlags {
-  std::uint64_t program = 0;  // a hash of the main process's arguments and of its program's date
-  bool sleeps = false;        // a process has llama.cpp's `--sleep-idle-seconds`
+  /// A hash of the main process's arguments, and of the dates of its program and its models.
+  std::uint64_t program = 0;
+  bool sleeps = false;  // a process has llama.cpp's `--sleep-idle-seconds`
 };
 
 /// Nothing: the main process cannot be read. It can block.

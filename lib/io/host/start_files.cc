@@ -119,6 +119,14 @@ std::vector<std::filesystem::path> models_in_folder(const Arguments& command,
   return models;
 }
 
+std::vector<std::filesystem::path> models_of_process(pid_t main) {
+  std::vector<std::filesystem::path> models;
+  for (const StartFile& file : start_files_of({.main = main})) {
+    if (std::string_view(file.kind) == "model") models.push_back(file.path);
+  }
+  return models;
+}
+
 bool is_launcher(const std::vector<std::string>& command) {
   return std::ranges::count(kLaunchers, program_name(command)) > 0;
 }

@@ -26,6 +26,9 @@ std::vector<std::filesystem::path> models_in(const std::vector<std::string>& com
 std::vector<std::filesystem::path> models_in_folder(const std::vector<std::string>& command,
                                                     const std::filesystem::path& folder);
 
+/// Those of the engine that runs as `main`, or that `main` has launched.
+std::vector<std::filesystem::path> models_of_process(pid_t main);
+
 /// The command is a shell or an init, which runs the engine as its child.
 bool is_launcher(const std::vector<std::string>& command);
 

@@ -51,13 +51,15 @@ describe('models at the gateway', { concurrency: 4 }, () => {
     await site.untilDoctorSays(/b lacks models that a peer lists: z-alias/);
   });
 
-  story('llama.cpp servers with one file in different folders have the same model', async (site) => {
+  story('llama.cpp servers with one file in different folders have the same model, unless the sizes differ', async (site) => {
     for (const server of site.nodes) {
       lists(server, { id: `/${server.name}/m.gguf`, owned_by: 'llamacpp' });
       for (const url of ['/v1/embeddings', '/v1/rerank']) serve(server, url, (call) => call.respond(501));
     }
     await start(site);
     await untilModels(site, ['/a/m.gguf', '/b/m.gguf'], ['/a/m.gguf', '/b/m.gguf']);
+    lists(site.node('b'), { id: '/b/m.gguf', aliases: ['other'], owned_by: 'llamacpp', meta: { size: 2 } });
+    await untilModels(site, ['/a/m.gguf'], ['/b/m.gguf', 'other']);
   });
 
   story('the gateway learns what a router and an Ollama have in memory', async (site, gateway) => {
