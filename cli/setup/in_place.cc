@@ -1,10 +1,12 @@
 #include "cli/setup/in_place.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/text.h"
 #include "core/model/ip_range.h"
 #include "spec/addresses.h"
+#include "spec/part_roles.h"
 
 namespace fettle::cli::setup {
 namespace moving {
@@ -21,22 +23,34 @@ bool can_be_set(const Setting& setting) {
   return !setting.flags.empty() || !setting.variable.empty();
 }
 
-/// `next` is the word after it. A script is only a wrapper, unless a profile has its exact name.
-const Profile* movable_profile(const spec::Engines& engines, const std::string& word,
-                               const std::string& next) {
+/// How many of `words` name the engine's program, as the two of `vllm serve` do. 0: they begin with
+/// another. A script is only a wrapper, unless the profile has its exact name.
+std::size_t program_size(const spec::Engine& engine, std::span<const std::string> words) {
+  const std::string& word = words.front();
   const std::string program = word.substr(word.rfind('/') + 1);
-  if (word.contains('=') || program.contains(' ')) return nullptr;
-  const bool is_script = word.ends_with(".sh") || word.ends_with(".py");
-  const auto found = std::ranges::find_if(engines, [&](const Profile& one) {
-    const spec::Engine& engine = one.second;
-    return (can_be_set(engine.port) || can_be_set(engine.address)) &&
-           (is_script ? has(engine.commands, program) : engine.is_started_by(word, next));
-  });
-  return found == engines.end() ? nullptr : &*found;
+  const std::string next = words.size() > 1 ? words[1] : "";
+  if (word.contains('=') || program.contains(' ')) return 0;
+  const std::size_t least = has({"serve", "server"}, next) ? 2 : 1;
+  if (word.ends_with(".sh") || word.ends_with(".py"))
+    return has(engine.commands, program) ? least : 0;
+  for (const std::string& command : engine.commands) {
+    const Words wanted = split(command, " ");
+    if (!spec::is_one_of({command}, word, next)) continue;
+    if (wanted.size() < 3 || (words.size() > 2 && words[2] == wanted[2]))
+      return std::min(std::max(least, wanted.size()), words.size());
+  }
+  return 0;
 }
 
-std::unexpected<Error> refusal(const std::string& why) {
-  return fail(Code::Invalid, "--in-place: " + printable(why));
+std::unexpected<Error> refusal(const std::string& why, Code code = Code::Invalid) {
+  return fail(code, "--in-place: " + printable(why));
+}
+
+std::unexpected<Error> immovable(const std::string& why) { return refusal(why, Code::Refused); }
+
+bool is_open_to_network(const std::vector<core::Address>& addresses) {
+  return !std::ranges::all_of(addresses,
+                              [](const core::Address& at) { return core::is_loopback(at.host); });
 }
 
 bool is_ipv6(const std::string& ip) { return ip.contains(':'); }
@@ -64,12 +78,12 @@ class KnownCommand {
  public:
   static std::optional<KnownCommand> find(const Words& command, const spec::Engines& engines,
                                           const InPlaceHost& host) {
-    for (auto word = command.begin(); word != command.end(); ++word) {
-      const std::string next = word + 1 == command.end() ? "" : *(word + 1);
-      const Profile* profile = movable_profile(engines, *word, next);
-      if (profile == nullptr) continue;
-      const auto rest = word + (has({"serve", "server"}, next) ? 2 : 1);
-      return KnownCommand(*profile, {command.begin(), rest}, {rest, command.end()}, host);
+    for (std::size_t i = 0; i < command.size(); ++i) {
+      for (const Profile& profile : engines) {
+        if (!can_be_set(profile.second.port) && !can_be_set(profile.second.address)) continue;
+        const std::size_t size = program_size(profile.second, std::span(command).subspan(i));
+        if (size > 0) return KnownCommand(profile, command, i + size, host);
+      }
     }
     return std::nullopt;
   }
@@ -81,28 +95,39 @@ class KnownCommand {
 
   [[nodiscard]] Status check() const {
     if (!value_of(engine_.certificate).empty()) {
-      return refusal(
+      return immovable(
           "the engine serves HTTPS, and the gateway does not. Let a load balancer in front end "
           "TLS, or use --no-gateway.");
     }
     if (value_of(engine_.host).contains(".sock") || value_of(engine_.address).contains(".sock"))
-      return refusal("the engine listens on a unix socket, and the gateway cannot. Use a port.");
-    for (const std::string& one : engine_.immovable_with) {
-      const std::string flag = one.substr(0, one.find('='));
-      const std::string value = value_of({.flags = {flag}});
-      if (one == flag ? is_given(flag) : one.substr(flag.size() + 1) == value) {
-        return refusal("with " + one +
-                       ", the engine cannot move to a port on loopback. Leave --in-place out, and "
-                       "give the gateway an address of its own with --listen.");
-      }
-    }
-    return {};
+      return immovable("the engine listens on a unix socket, and the gateway cannot. Use a port.");
+    const std::string obstacle = settings_.first_of(engine_.immovable_with);
+    if (obstacle.empty()) return {};
+    return immovable("with " + obstacle +
+                     ", the gateway cannot stand in for the engine. Remove that setting, or leave "
+                     "--in-place out.");
+  }
+
+  /// On loopback, the engine can no longer apply its own rules for the clients' addresses.
+  [[nodiscard]] Status check_opening(const std::vector<core::Address>& listen) const {
+    FETTLE_CHECK(check_trust(engine_, listen));
+    const spec::HostBinding& rules = engine_.binding;
+    const std::string reason = settings_.first_of(rules.needs_key_with);
+    if (reason.empty() || !is_open_to_network(listen) || !settings_.api_key().key.empty() ||
+        !settings_.first_of(rules.needs_no_key_with).empty())
+      return {};
+    const std::string waiver =
+        rules.needs_no_key_with.empty()
+            ? ""
+            : " On a trusted network, you can set " + rules.needs_no_key_with.front() + ".";
+    return immovable("with " + reason + " and no API key, " + engine_.title +
+                     " refuses to listen beyond loopback. Give it a key, or listen on 127.0.0.1." +
+                     waiver);
   }
 
   [[nodiscard]] Result<std::vector<core::Address>> addresses() const {
-    if (const auto file = spec::flag_value(arguments_, engine_.config_flags);
-        file && config_.empty())
-      return refusal(*file + " cannot be read, and may name the engine's address." + kNameIt);
+    if (const std::string& file = settings_.unread_file(); !file.empty())
+      return refusal(file + " cannot be read, and may name the engine's address." + kNameIt);
     auto [hosts, port] = host_and_port();
     if (port.empty()) port = port_in_help();
     if (port.empty()) {
@@ -139,21 +164,21 @@ class KnownCommand {
     assign(engine_.address, to_string(plan.engine), plan);
     const std::string former = host_and_port().first;
     for (const std::string& flag : engine_.binding.inherited_by) {
-      if (!is_given(flag) && !former.empty() && former != plan.engine.host)
+      if (!settings_.value({flag}) && !former.empty() && former != plan.engine.host)
         assign({.flags = {flag}}, former, plan);
     }
   }
 
  private:
-  KnownCommand(const Profile& profile, Words program, Words arguments, const InPlaceHost& host)
+  /// `first`: the place of the engine's first argument.
+  KnownCommand(const Profile& profile, const Words& command, std::size_t first,
+               const InPlaceHost& host)
       : profile_(profile.first),
         engine_(profile.second),
-        program_(std::move(program)),
-        arguments_(std::move(arguments)),
-        host_(host) {
-    if (const auto file = spec::flag_value(arguments_, engine_.config_flags))
-      config_ = host.read_file(*file);
-  }
+        program_(command.begin(), command.begin() + static_cast<std::ptrdiff_t>(first)),
+        arguments_(command.begin() + static_cast<std::ptrdiff_t>(first), command.end()),
+        host_(host),
+        settings_(engine_, command_on(host, command), first) {}
 
   /// By a flag if there is one, since that wins over the variable.
   static void assign(const Setting& setting, const std::string& value, InPlace& plan) {
@@ -167,10 +192,6 @@ class KnownCommand {
     }
   }
 
-  [[nodiscard]] bool is_given(const std::string& flag) const {
-    return has(arguments_, flag) || !value_of({.flags = {flag}}).empty();
-  }
-
   [[nodiscard]] std::pair<std::string, std::string> host_and_port() const {
     if (!can_be_set(engine_.address)) return {value_of(engine_.host), value_of(engine_.port)};
     return host_and_port_in(
@@ -178,20 +199,8 @@ class KnownCommand {
         core::parse_address(engine_.address.otherwise).value_or(core::Address{}));
   }
 
-  [[nodiscard]] std::optional<std::string> variable(const std::string& name) const {
-    std::optional<std::string> value;
-    if (host_.environment.contains(name)) value = host_.environment.at(name);
-    for (const std::string& word : program_) {
-      if (word.starts_with(name + "=")) value = word.substr(name.size() + 1);
-    }
-    return value;
-  }
-
-  /// The file of `config_flags` has the flags as its top-level keys.
   [[nodiscard]] std::string value_of(const Setting& setting) const {
-    if (const auto value = spec::flag_value(arguments_, setting.flags)) return *value;
-    if (const auto value = spec::config_value(config_, setting.flags)) return *value;
-    return variable(setting.variable).value_or(setting.otherwise);
+    return settings_.value_of(setting);
   }
 
   /// A profile has no default port if that depends on the release.
@@ -243,7 +252,7 @@ class KnownCommand {
   Words program_;  // up to the engine's arguments
   Words arguments_;
   const InPlaceHost& host_;
-  std::string config_;
+  spec::EngineSettings settings_;
 };
 
 /// `${port}` belongs to a shell.
@@ -278,7 +287,46 @@ InPlace fill_placeholders(const Words& command,
   return plan;
 }
 
+core::RunningCommand command_on(const InPlaceHost& host, Words command) {
+  return {.arguments = std::move(command),
+          .variable =
+              [&host](const std::string& name) {
+                return host.environment.contains(name) ? host.environment.at(name) : std::string();
+              },
+          .read_file =
+              [&host](const std::string& path) {
+                return host.read_file ? host.read_file(path) : std::string();
+              },
+          .remote_address = [](const std::string& name) { return name; },
+          .clients = [](std::uint16_t /*port*/) { return std::set<std::string>(); }};
+}
+
+Status check_not_worker(const Words& command, const InPlaceHost& host) {
+  for (auto word = command.begin(); word != command.end(); ++word) {
+    const auto role = spec::role_of(command_on(host, Words(word, command.end())));
+    if (!role || word->contains('=')) continue;
+    if (role->kind == spec::PartRole::Kind::Server) break;
+    // A worker's program that follows a flag is that flag's value, such as a host's name.
+    const bool is_value = word != command.begin() && (word - 1)->starts_with('-');
+    if (role->kind != spec::PartRole::Kind::Rank && (is_value || word->starts_with('-'))) continue;
+    return fail(Code::Refused,
+                "The command runs a worker of a model on several hosts, which serves no API. Run "
+                "it by itself, and let Fettle guard it as a part of its head's node "
+                "(docs/guide/several-hosts.md).");
+  }
+  return {};
+}
+
+Status check_trust(const spec::Engine& profile, const std::vector<core::Address>& listen) {
+  if (!profile.binding.trusts_loopback || !moving::is_open_to_network(listen)) return {};
+  return moving::immovable(profile.title +
+                           " allows its clients more while it listens on loopback, and the gateway "
+                           "would open that to the network. Leave --in-place out, and give the "
+                           "gateway an address of its own.");
+}
+
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) {
+  FETTLE_CHECK(check_not_worker(wish.command, host));
   InPlace plan = fill_placeholders(wish.command, host.environment, wish.free_port);
   plan.engine.host = wish.engine_host;
   plan.warnings.emplace_back(
@@ -302,6 +350,7 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
     if (!wish.listen) {
       FETTLE_TRY(plan.listen, known->addresses());
     }
+    FETTLE_CHECK(known->check_opening(plan.listen));
     plan.profile = known->profile();
     known->move(plan);
   }

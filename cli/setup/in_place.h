@@ -20,7 +20,7 @@
 #include "base/result.h"
 #include "cli/setup/words.h"
 #include "core/model/model.h"
-#include "spec/engines.h"
+#include "spec/engine_settings.h"
 
 namespace fettle::cli::setup {
 
@@ -64,7 +64,18 @@ InPlace fill_placeholders(const Words& command,
                           const std::map<std::string, std::string>& environment,
                           std::uint16_t port);
 
-/// Invalid, with what to do: the engine cannot be moved, or the gateway cannot take its place.
+/// The command as it would run on that host, which must outlive the result. It resolves no name.
+core::RunningCommand command_on(const InPlaceHost& host, Words command);
+
+/// Refused, with what to do: the command runs a worker of a model on several hosts.
+Status check_not_worker(const Words& command, const InPlaceHost& host);
+
+/// For an engine that is known only by its responses. Refused, with what to do: on loopback it
+/// would allow more than it did at `listen`.
+Status check_trust(const spec::Engine& profile, const std::vector<core::Address>& listen);
+
+/// An error says what to do. Invalid: the command does not show how to move it, or from where.
+/// Refused: the engine must not be moved by any means, also not by a variable of its owner's.
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host);
 
 }  // namespace fettle::cli::setup

@@ -8,6 +8,7 @@ engines:
     recognize: [{path: /system_stats, json: {/system/comfyui_version: "*"}, rank: 5}]
     names: [comfyui]
     ports: [8188]
+    host: {trusts_loopback: true}   # ComfyUI-Manager then lets any client install code
     judge_by_work: true
     paths: [/prompt, /queue, "/history*", /view, /upload/image, /upload/mask, /ws]
     canary: none

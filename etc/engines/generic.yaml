@@ -8,6 +8,10 @@ engines:
     commands: ["llama-swap*"]
     only_http: true
     container_port: 8080
+    # These also hold for a command that shows no known engine, such as a script.
+    key_from: [--api-key, VLLM_API_KEY, LLAMA_API_KEY, API_KEY]
+    key_file_from: [--api-key-file, LLAMA_ARG_API_KEY_FILE]
+    sleeps_with: [--sleep-idle-seconds]
     probes:
       - {name: live, kind: http, path: /health, start_period: 30s}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

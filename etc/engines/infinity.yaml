@@ -10,6 +10,7 @@ engines:
     ports: [7997]
     host: {flags: [--host], variable: INFINITY_HOST, default: 0.0.0.0}
     port: {flags: [--port], variable: INFINITY_PORT, default: "7997"}
+    key_from: [--api-key, INFINITY_API_KEY]
     judge_by_work: true
     paths: [/embeddings_image, /embeddings_audio]
     probes:

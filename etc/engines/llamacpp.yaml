@@ -15,12 +15,33 @@ engines:
       - {path: /props, any_status: true, contains: ['"Invalid API Key"', '"authentication_error"']}
       - {path: /props, any_status: true, contains: ['"Loading model"', '"unavailable_error"']}
     names: [llama-server]
-    commands: ["llama-server*", llama serve, llama server]
+    commands: ["llama-server*", llama serve, llama server, llama serve-child, llama service run]
     ports: [8080, 9931]
     only_http: true
-    host: {flags: [--host], variable: LLAMA_ARG_HOST, default: 127.0.0.1, names: first, checks_header: connection}
+    host:
+      flags: [--host]
+      variable: LLAMA_ARG_HOST
+      default: 127.0.0.1
+      names: first
+      checks_header: connection
+      # Its tools can run commands.
+      needs_key_with: [--tools, LLAMA_ARG_TOOLS, --agent, -ag, LLAMA_ARG_AGENT,
+                       --mcp-servers-config, LLAMA_ARG_MCP_SERVERS_CONFIG,
+                       --mcp-servers-json, LLAMA_ARG_MCP_SERVERS_JSON,
+                       --ui-mcp-proxy, LLAMA_ARG_UI_MCP_PROXY, --webui-mcp-proxy]
+      needs_no_key_with:
+        - LLAMA_ARG_ALLOW_UNAUTHENTICATED_TOOLS=1   # releases before 1.0 would refuse the flag
+        - LLAMA_ARG_ALLOW_UNAUTHENTICATED_TOOLS=true
+        - LLAMA_ARG_ALLOW_UNAUTHENTICATED_TOOLS=on
+        - LLAMA_ARG_ALLOW_UNAUTHENTICATED_TOOLS=enabled
+        - --allow-unauthenticated-tools
     port: {flags: [--port], variable: LLAMA_ARG_PORT}
     certificate: {flags: [--ssl-cert-file], variable: LLAMA_ARG_SSL_CERT_FILE}
+    config_files: [/etc/llama.cpp/config.ini, llama.cpp/config.ini]
+    key_from: [--api-key, LLAMA_API_KEY]
+    key_file_from: [--api-key-file, LLAMA_ARG_API_KEY_FILE]
+    sleeps_with: [--sleep-idle-seconds]
+    immovable_with: [--api-prefix, LLAMA_ARG_API_PREFIX]
     parts:
       workers_flags: [--rpc]
       workers_variable: LLAMA_ARG_RPC

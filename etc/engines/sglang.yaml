@@ -17,8 +17,10 @@ engines:
     host: {flags: [--host], default: 127.0.0.1, names: all, wildcard: own}
     port: {flags: [--port], default: "30000"}
     config_flags: [--config]
-    # Its peers must reach the bootstrap server, which listens at --host too.
-    immovable_with: [--disaggregation-mode=prefill, --disaggregation-mode=decode]
+    key_from: [--api-key]
+    # The servers for its peers and for gRPC listen at --host too. The gateway speaks no HTTP/2.
+    immovable_with: [--disaggregation-mode=prefill, --disaggregation-mode=decode, --encoder-only,
+                     --grpc-mode, --smg-grpc-mode, --grpc-port, SGLANG_GRPC_PORT, --enable-http2]
     certificate: {flags: [--ssl-certfile, --ssl_certfile]}
     parts:
       count_flags: [--nnodes]

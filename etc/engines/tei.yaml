@@ -13,6 +13,7 @@ engines:
     container_port: 80
     host: {flags: [--hostname], variable: HOSTNAME, default: 0.0.0.0, names: ignored}
     port: {flags: [--port, -p], variable: PORT, default: "3000"}
+    key_from: [--api-key, API_KEY]
     judge_by_work: true
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}

@@ -14,6 +14,7 @@ engines:
     container_port: 80
     host: {flags: [--hostname], variable: HOSTNAME, names: ignored}
     port: {flags: [--port, -p], variable: PORT, default: "3000"}
+    key_from: [--api-key, API_KEY]
     probes:
       - {name: live, kind: http, path: /health, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

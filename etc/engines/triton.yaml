@@ -16,6 +16,7 @@ engines:
     ports: [8000]
     host: {flags: [--http-address], default: 0.0.0.0, inherited_by: [--metrics-address]}
     port: {flags: [--http-port], default: "8000"}
+    immovable_with: [--allow-http=false, --allow-http=False, --allow-http=0]
     probes:
       - {name: live, kind: http, path: /v2/health/live, start_period: 15m}
       - {name: port, kind: tcp, interval: 500ms, timeout: 2s, fall: 2}

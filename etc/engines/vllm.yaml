@@ -17,13 +17,19 @@ engines:
     host: {flags: [--host], default: 0.0.0.0}
     port: {flags: [--port], default: "8000"}
     config_flags: [--config]
-    immovable_with: [--uds]
+    key_from: [--api-key, VLLM_API_KEY]
+    immovable_with: [--uds, --grpc, --grpc-port, --data-parallel-multi-port-external-lb, -dpm]
     certificate: {flags: [--ssl-certfile, --ssl_certfile]}
     parts:
       count_flags: [--nnodes, -n]
       rank_flags: [--node-rank, -r]
-      head_flags: [--master-addr]
-      separate_with: [--data-parallel-external-lb, -dpe, --data-parallel-hybrid-lb, -dph]
+      head_flags: [--master-addr, --data-parallel-address, -dpa]
+      rank_with: [--headless, --api-server-count=0, -asc=0]
+      size_flags: [--data-parallel-size, -dp]
+      local_size_flags: [--data-parallel-size-local, -dpl]
+      separate_with: [--data-parallel-external-lb, -dpe, --data-parallel-rank, -dpn,
+                      --data-parallel-hybrid-lb, -dph, --data-parallel-start-rank, -dpr,
+                      --data-parallel-multi-port-external-lb, -dpm]
       ray_with: [--distributed-executor-backend=ray, --data-parallel-backend=ray, -dpb=ray]
       ray_commands: [raylet]
       ray_head_flags: [--gcs-address]

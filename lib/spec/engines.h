@@ -37,25 +37,30 @@ struct EngineSetting {
   std::string otherwise;
 };
 
-/// Which addresses an engine binds for its `host`. docs/reference/profiles.md has the words.
+/// Which addresses an engine binds for its `host`, and what else it decides by that.
+/// docs/reference/profiles.md has the words.
 struct HostBinding {
   std::string names = "ipv4";
   std::string wildcard = "usual";
   std::string checks_header = "never";    // when it refuses a foreign `Host`
   std::vector<std::string> inherited_by;  // flags whose default is that host
+  std::vector<std::string> needs_key_with, needs_no_key_with;  // conditions, beyond loopback
+  bool trusts_loopback = false;  // it allows its clients more while it listens only there
 };
 
 /// How the commands of a model on several hosts show their roles. docs/reference/profiles.md has
 /// the keys.
 struct PartSigns {
   std::vector<std::string> count_flags, rank_flags, head_flags, separate_with;
+  std::vector<std::string> rank_with, size_flags, local_size_flags;
   std::vector<std::string> workers_flags, worker_commands, worker_port_flags;
   std::string workers_variable;
   std::uint16_t worker_port = 0;
   std::vector<std::string> ray_with, ray_commands, ray_head_flags;
 };
 
-/// Whether a command that begins with these two words is one of a profile's `commands`.
+/// Whether a command that begins with these two words is one of a profile's `commands`. A third
+/// word of such a command is not compared.
 bool is_one_of(const std::vector<std::string>& commands, std::string_view program,
                std::string_view argument);
 
@@ -75,7 +80,9 @@ struct Engine {
   EngineSetting address;  // host and port in one value
   HostBinding binding;
   std::vector<std::string> config_flags;    // name a YAML file with flags as its keys
-  std::vector<std::string> immovable_with;  // `--flag`, or `--flag=VALUE`
+  std::vector<std::string> config_files;    // INI files that it reads unasked; a later one wins
+  std::vector<std::string> immovable_with, sleeps_with;  // conditions: see engine_settings.h
+  std::vector<std::string> key_from, key_file_from;      // flags and variables
   PartSigns parts;
   bool loads_on_demand = false;
   bool judges_work = false;        // the default of its services

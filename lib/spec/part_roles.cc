@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <functional>
 
 #include "base/text.h"
 #include "core/engine/usable.h"
-#include "spec/engines.h"
+#include "spec/engine_settings.h"
 #include "spec/flag_values.h"
 
 namespace fettle::spec {
@@ -34,25 +33,24 @@ core::Address host_and_port(const std::string& text) {
 
 class RoleReader {
  public:
-  RoleReader(const core::RunningCommand& command, const Words& words, const Engine& engine)
-      : command_(command), words_(words), engine_(engine), signs_(engine.parts) {}
-
-  std::optional<PartRole> read() {
-    if (runs(signs_.worker_commands)) return worker();
-    if (runs(signs_.ray_commands)) return ray();
-    if (!runs(engine_.commands)) return std::nullopt;
-    if (const auto file = flag_value(words_, engine_.config_flags))
-      config_ = command_.read_file(*file);
-    return server_or_rank();
+  /// The command's arguments begin with its program.
+  static std::optional<PartRole> read(const core::RunningCommand& command, const Engine& engine) {
+    const Words& words = command.arguments;
+    const auto runs = [&](const Words& commands) {
+      return is_one_of(commands, words.front(), words.size() > 1 ? words[1] : "");
+    };
+    if (runs(engine.parts.worker_commands)) return RoleReader(command, engine).worker();
+    if (runs(engine.parts.ray_commands)) return RoleReader(command, engine).ray();
+    if (runs(engine.commands)) return RoleReader(command, engine).server_or_rank();
+    return std::nullopt;
   }
 
  private:
-  [[nodiscard]] bool runs(const Words& commands) const {
-    return is_one_of(commands, words_.front(), words_.size() > 1 ? words_[1] : "");
-  }
+  RoleReader(const core::RunningCommand& command, const Engine& engine)
+      : command_(command), signs_(engine.parts), settings_(engine, command, 1) {}
 
   [[nodiscard]] std::string value(const Words& flags) const {
-    return flag_value(words_, flags).value_or(config_value(config_, flags).value_or(""));
+    return settings_.value(flags).value_or("");
   }
 
   [[nodiscard]] std::size_t number(const Words& flags) const {
@@ -62,15 +60,8 @@ class RoleReader {
     return read;
   }
 
-  /// `sign`: `--flag`, or `--flag=VALUE`.
-  [[nodiscard]] bool has(const std::string& sign) const {
-    const std::string flag = sign.substr(0, sign.find('='));
-    if (flag != sign) return value({flag}) == sign.substr(flag.size() + 1);
-    return std::ranges::count(words_, flag) > 0 || config_value(config_, {flag}) == "true";
-  }
-
-  [[nodiscard]] bool has_any(const Words& signs) const {
-    return std::ranges::any_of(signs, std::bind_front(&RoleReader::has, this));
+  [[nodiscard]] bool has_any(const Words& conditions) const {
+    return !settings_.first_of(conditions).empty();
   }
 
   /// False: it is this host.
@@ -81,7 +72,9 @@ class RoleReader {
   }
 
   [[nodiscard]] PartRole worker() const {
-    const auto named = static_cast<std::uint16_t>(number(signs_.worker_port_flags));
+    // A worker reads none of the server's files.
+    const std::string text = flag_value(command_.arguments, signs_.worker_port_flags).value_or("");
+    const std::uint16_t named = host_and_port("host:" + text).port;
     const std::uint16_t port = named != 0 ? named : signs_.worker_port;
     return {.kind = Kind::Worker, .other_hosts = command_.clients(port), .ports = {port}};
   }
@@ -96,17 +89,17 @@ class RoleReader {
 
   [[nodiscard]] PartRole server_or_rank() const {
     PartRole role{.uses_ray = has_any(signs_.ray_with)};
-    if (number(signs_.count_flags) > 1 && !has_any(signs_.separate_with)) {
-      role.ranks = number(signs_.count_flags);
-      if (number(signs_.rank_flags) > 0) {
-        role.kind = Kind::Rank;
-        add_host(host_and_port(value(signs_.head_flags)).host, role);
-      }
+    const bool has_no_api = has_any(signs_.rank_with);
+    const bool is_separate = !has_no_api && has_any(signs_.separate_with);
+    if (number(signs_.count_flags) > 1 && !is_separate) role.ranks = number(signs_.count_flags);
+    if (has_no_api || (role.ranks > 0 && number(signs_.rank_flags) > 0)) {
+      role.kind = Kind::Rank;
+      add_host(host_and_port(value(signs_.head_flags)).host, role);
+    } else if (!is_separate && !role.uses_ray && settings_.value(signs_.local_size_flags)) {
+      role.shares_ranks = number(signs_.local_size_flags) < number(signs_.size_flags);
     }
-    std::string list = value(signs_.workers_flags);
-    if (list.empty() && !signs_.workers_variable.empty())
-      list = command_.variable(signs_.workers_variable);
-    Words workers = split(list, ",");
+    Words workers =
+        split(settings_.value_of({signs_.workers_flags, signs_.workers_variable, ""}), ",");
     workers.resize(std::min(workers.size(), core::kPartsMax));
     for (const std::string& worker : workers) {
       const core::Address at = host_and_port(worker);
@@ -116,10 +109,8 @@ class RoleReader {
   }
 
   const core::RunningCommand& command_;
-  const Words& words_;
-  const Engine& engine_;
   const PartSigns& signs_;
-  std::string config_;
+  EngineSettings settings_;
 };
 
 std::string unlisted_of_server(const PartRole& server, const std::vector<PartRole>& roles,
@@ -134,6 +125,9 @@ std::string unlisted_of_server(const PartRole& server, const std::vector<PartRol
   };
   if (server.ranks > listed.size())
     return "its command names " + std::to_string(server.ranks) + " hosts";
+  if (server.shares_ranks && listed.size() < 2 &&
+      std::ranges::count(roles, Kind::Rank, &PartRole::kind) == 0)
+    return "its command runs only some of its data-parallel ranks";
   if (!are_listed(server)) return "its command names workers at " + hosts_of(server);
   for (const std::uint16_t port : server.ports) {
     const auto has_it = [&](const PartRole& one) {
@@ -151,10 +145,11 @@ std::string unlisted_of_server(const PartRole& server, const std::vector<PartRol
 }  // namespace part_roles
 
 std::optional<PartRole> role_of(const core::RunningCommand& command) {
-  const part_roles::Words words = part_roles::program_and_arguments(command.arguments);
-  if (words.empty()) return std::nullopt;
+  core::RunningCommand program = command;
+  program.arguments = part_roles::program_and_arguments(command.arguments);
+  if (program.arguments.empty()) return std::nullopt;
   for (const auto& [name, engine] : builtin_engines()) {
-    auto role = part_roles::RoleReader(command, words, engine).read();
+    auto role = part_roles::RoleReader::read(program, engine);
     if (!role) continue;
     role->engine = name;
     return role;
@@ -166,7 +161,8 @@ bool works_with(const PartRole& server, const PartRole& other) {
   if (server.kind != PartRole::Kind::Server || server.engine != other.engine) return false;
   switch (other.kind) {
     case PartRole::Kind::Rank:
-      return server.ranks == other.ranks && other.other_hosts.empty();
+      return (other.ranks == 0 ? server.shares_ranks : server.ranks == other.ranks) &&
+             other.other_hosts.empty();
     case PartRole::Kind::Worker:
       return std::ranges::includes(server.ports, other.ports);
     case PartRole::Kind::Ray:

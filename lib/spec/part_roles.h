@@ -18,18 +18,19 @@ namespace fettle::spec {
 struct PartRole {
   enum class Kind : std::uint8_t {
     Server,  // it has the API, also of a model on one host
-    Rank,    // it runs the server's command with a rank above 0
+    Rank,    // it runs the server's command, but has no API
     Worker,  // a program of its own, to which the server connects
     Ray,     // the server may compute in it, and so may other jobs
   };
   Kind kind = Kind::Server;
   std::string engine;
-  std::size_t ranks = 0;  // of a Server or Rank; 0: it has no others
+  std::size_t ranks = 0;  // of a Server or Rank; 0: it has no others, or does not say how many
   /// Of a Server, its workers. Of a Rank, its head. Of a Worker, its clients. Of Ray, its head, or
   /// at the head all others. This host is left out.
   std::set<std::string> other_hosts;
   std::set<std::uint16_t> ports;  // of a Worker, or of a Server's workers on this host
   bool uses_ray = false;          // a Server's command says so
+  bool shares_ranks = false;      // a Server runs only some of its data-parallel ranks
 };
 
 /// Nothing: it is no engine's process.

@@ -42,6 +42,9 @@ void take_part_signs(const core::Options& options, PartSigns& signs) {
                                    {"rank_flags", &signs.rank_flags},
                                    {"head_flags", &signs.head_flags},
                                    {"separate_with", &signs.separate_with},
+                                   {"rank_with", &signs.rank_with},
+                                   {"size_flags", &signs.size_flags},
+                                   {"local_size_flags", &signs.local_size_flags},
                                    {"workers_flags", &signs.workers_flags},
                                    {"worker_commands", &signs.worker_commands},
                                    {"worker_port_flags", &signs.worker_port_flags},
@@ -82,7 +85,14 @@ void take_plain_keys(Reader& reader, Engine& engine) {
   take("host.wildcard", engine.binding.wildcard, core::text_option);
   take("host.checks_header", engine.binding.checks_header, core::text_option);
   take("host.inherited_by", engine.binding.inherited_by, core::list_option);
+  take("host.needs_key_with", engine.binding.needs_key_with, core::list_option);
+  take("host.needs_no_key_with", engine.binding.needs_no_key_with, core::list_option);
+  take("host.trusts_loopback", engine.binding.trusts_loopback, core::flag_option);
   take("config_flags", engine.config_flags, core::list_option);
+  take("config_files", engine.config_files, core::list_option);
+  take("key_from", engine.key_from, core::list_option);
+  take("key_file_from", engine.key_file_from, core::list_option);
+  take("sleeps_with", engine.sleeps_with, core::list_option);
   take("immovable_with", engine.immovable_with, core::list_option);
   take_part_signs(options, engine.parts);
   take("loads_on_demand", engine.loads_on_demand, core::flag_option);
@@ -126,7 +136,7 @@ const std::vector<core::OptionSpec>& profile_keys() {
       texts("aliases", "other values of `engine` that mean it"),
       flag("tested", "false: `fettle doctor` says that it has met no real server"),
       texts("names", "words in its command, unit or image"),
-      texts("commands", "a program, and perhaps its first argument; a program may end with `*`"),
+      texts("commands", "a program, and perhaps its first arguments; a program may end with `*`"),
       port("ports", true, "its usual ports; the first is the default in a node's address"),
       port("container_port", false, "its port in its image; default: the first of `ports`"),
       flag("only_http", "setup may send HTTP to each port of such a command"),
@@ -144,6 +154,9 @@ const std::vector<core::OptionSpec>& profile_keys() {
        .doc = "what must be on loopback for it to refuse a foreign `Host`; default: never",
        .words = {"never", "listener", "connection"}},
       texts("host.inherited_by", "the flags of other listeners whose default is its address"),
+      texts("host.needs_key_with", "each condition under which only loopback needs no API key"),
+      texts("host.needs_no_key_with", "each condition that lifts that demand"),
+      flag("host.trusts_loopback", "it allows its clients more while it listens only on loopback"),
       texts("port.flags", "the same for its port"),
       {.name = "port.variable", .doc = "the variable that sets its port"},
       {.name = "port.default", .doc = "the port without either; default: as its `--help` says"},
@@ -151,13 +164,21 @@ const std::vector<core::OptionSpec>& profile_keys() {
       {.name = "address.variable", .doc = "the variable that sets both"},
       {.name = "address.default", .doc = "HOST:PORT without either"},
       texts("config_flags", "the flags that name a YAML file with more flags as its keys"),
-      texts("immovable_with", "each `--flag` or `--flag=VALUE` with which `--in-place` refuses"),
+      texts("config_files", "INI files that it reads unasked; relative to `~/.config`"),
+      texts("key_from", "the flags and variables that give it an API key"),
+      texts("key_file_from", "those that name a file of API keys"),
+      texts("sleeps_with", "each condition under which it unloads an idle model"),
+      texts("immovable_with",
+            "each flag or variable, perhaps with `=VALUE`, that bars `--in-place`"),
       texts("certificate.flags", "the flags that turn on HTTPS, which `--in-place` refuses"),
       {.name = "certificate.variable", .doc = "the variable that does"},
       texts("parts.count_flags", "the flags that set the number of hosts of one model"),
       texts("parts.rank_flags", "the flags that set a host's rank; the head's is 0"),
       texts("parts.head_flags", "the flags that name the head's host"),
       texts("parts.separate_with", "each `--flag` with which every rank is a node of its own"),
+      texts("parts.rank_with", "each condition under which it is a rank without an API"),
+      texts("parts.size_flags", "the flags that set the number of data-parallel ranks"),
+      texts("parts.local_size_flags", "the flags that set how many of those this command runs"),
       texts("parts.workers_flags", "the flags that list its workers, as HOST:PORT with commas"),
       {.name = "parts.workers_variable", .doc = "the variable that does"},
       texts("parts.worker_commands", "the program of such a worker"),
@@ -214,7 +235,9 @@ bool is_one_of(const std::vector<std::string>& commands, std::string_view progra
     const std::string_view first = command.substr(0, command.find(' '));
     const bool is_named =
         first.ends_with('*') ? name.starts_with(first.substr(0, first.size() - 1)) : name == first;
-    return is_named && (first == command || command.substr(first.size() + 1) == argument);
+    if (!is_named || first == command) return is_named;
+    command.remove_prefix(first.size() + 1);
+    return command.substr(0, command.find(' ')) == argument;
   });
 }
 

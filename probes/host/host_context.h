@@ -35,6 +35,8 @@ class HostContext {
   std::function<std::string(const std::vector<int>& pids,
                             const std::vector<core::PartSpec>& listed)>
       find_unlisted_parts;
+  /// Whether a process is set to unload an idle model. The same holds for this one.
+  std::function<bool(int pid)> is_set_to_sleep;
 
   io::Loop& loop() const { return loop_; }
   const Settings& settings() const { return settings_; }
