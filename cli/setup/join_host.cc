@@ -333,8 +333,10 @@ class HostJoin {
       const auto at = core::parse_address(cell(node.at("address")));
       const std::string service = node.value("service", "");
       if (!at || !found.servers.contains(*at) || service.empty()) continue;
-      const auto result =
-          serves_same_model(server, node.value("model", ""), found.servers.at(*at).identity);
+      const std::string model = node.value("model", "");  // the service's `model.id`
+      std::optional<bool> result;
+      if (model.empty()) result = serves_same_model(server, found.servers.at(*at).identity);
+      if (!model.empty() && server.listed_ids.contains(model)) result = true;
       if (result && (*result || service != options_.service)) same[service] |= *result;
     }
     return same;

@@ -1,9 +1,11 @@
 #include "cli/setup/services.h"
 
 #include <set>
+#include <span>
 
 #include "base/text.h"
 #include "cli/setup/access_advice.h"
+#include "cli/setup/membership/model_match.h"
 #include "cli/setup/model_list.h"
 #include "cli/setup/restart_advice.h"
 #include "core/model/metrics_flag.h"
@@ -196,6 +198,27 @@ std::string shared_address(const Found& found, const Node& node) {
   return container->project + "/" + container->service;
 }
 
+/// Says how to join two services that may have one model. `loose`: those of add_loose().
+void note_possible_replicas(std::span<const Service> loose, Words& notes) {
+  for (std::size_t i = 1; i < loose.size(); ++i) {
+    const Node& before = loose[i - 1].nodes.front();
+    const Node& node = loose[i].nodes.front();
+    const Identity& one = before.asked.identity;
+    const Identity& other = node.asked.identity;
+    if (one.engine != other.engine || may_be_replicas(one, other) ||
+        serves_same_model(one, other).has_value())
+      continue;
+    const std::string both = to_string(before.address) + " and " + to_string(node.address);
+    notes.push_back(hides_model(one) || hides_model(other)
+                        ? both +
+                              " are separate services, since an API key hides a model. To compare "
+                              "them, pass their URLs and --api-key-file."
+                        : both + " list different models, so they are separate services. " +
+                              kHowToNameReplicas + " Or list both under one service in the spec.");
+    return;
+  }
+}
+
 /// Servers without a load balancer. Those with the same engine and model are one service, unless
 /// the options say that no gateway will join them.
 void add_loose(const Found& found, const Options& options, std::vector<Service>& services,
@@ -212,11 +235,13 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
       continue;
     }
     const Identity& is = node.asked.identity;
-    const bool by_file = options.only_nodes && is_file_path(is.model);  // as `fettle up` does
-    const std::string model = by_file ? is.model.substr(is.model.rfind('/') + 1) : is.model;
-    kinds[{is.engine, model, is.tls.has_value()}][stay_apart ? shared_address(found, node) : ""]
-        .push_back(node);
+    auto& groups = kinds[{is.engine, is.model, is.tls.has_value()}];
+    const auto peers = std::ranges::find_if(groups, [&](const auto& group) {
+      return !stay_apart && may_be_replicas(group.second.front().asked.identity, is);
+    });
+    (peers == groups.end() ? groups[shared_address(found, node)] : peers->second).push_back(node);
   }
+  const std::size_t balanced = services.size();
   for (const auto& [kind, groups] : kinds) {
     for (const auto& [shared, nodes] : groups) {
       // The model would not tell several apart, and in place it may change.
@@ -229,6 +254,7 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
                     services.back());
     }
   }
+  if (!stay_apart) note_possible_replicas(std::span(services).subspan(balanced), notes);
 }
 
 /// As the operator knows it: by its name at the load balancer, else by its container.

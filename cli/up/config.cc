@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/text.h"
-#include "cli/setup/model_list.h"
+#include "cli/setup/membership/model_match.h"
 #include "cli/setup/services.h"
 #include "cli/up/sentences.h"
 #include "core/model/playbook_traits.h"
@@ -23,18 +23,12 @@ using nlohmann::ordered_json;
 
 constexpr const char* kPublicCas = "/etc/ssl/certs/ca-certificates.crt";
 
-std::string last_part(const std::string& id) { return id.substr(id.rfind('/') + 1); }
-
-/// Equal for servers that can stand in for each other. A model's file may lie in another folder on
-/// each host.
-std::string group_of(const setup::Identity& is) {
-  if (is.listed_model.empty() && is.engine.empty()) return is.has_own_api ? "app" : "generic";
-  if (is.listed_model.empty()) return is.engine;
-  return setup::is_file_path(is.listed_model) ? last_part(is.listed_model) : is.listed_model;
+std::string kind_of_server(const setup::Identity& is) {
+  if (!is.engine.empty()) return is.engine;
+  return is.has_own_api ? "app" : "generic";
 }
 
-/// The first name of one of the servers that all of them list. Empty: there is none. A further name
-/// alone will not do, since different models may share one such as `default`.
+/// The first name of one of the servers that all of them list. Empty: there is none.
 std::string common_model(const std::vector<Server>& servers) {
   for (const Server& server : servers) {
     const std::string& model = server.identity.listed_model;
@@ -47,10 +41,11 @@ std::string common_model(const std::vector<Server>& servers) {
 }
 
 bool belongs_to(const Service& service, const Server& server) {
-  if (group_of(service.servers.front().identity) == group_of(server.identity)) return true;
-  std::vector<Server> all = service.servers;
-  all.push_back(server);
-  return !common_model(all).empty();
+  const setup::Identity& is = server.identity;
+  return std::ranges::all_of(service.servers, [&](const Server& one) {
+    return setup::may_be_replicas(one.identity, is) &&
+           (!is.listed_model.empty() || kind_of_server(one.identity) == kind_of_server(is));
+  });
 }
 
 Status agree_on_identity(Service& service) {
@@ -191,17 +186,22 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
     }
     own->servers.push_back(server);
   }
-  std::vector<std::string> unnamed;
+  std::vector<Server> unnamed;
   for (Service& service : services) {
     FETTLE_CHECK(agree_on_identity(service));
-    if (service.identity.model.empty()) unnamed.push_back(service.servers.front().url());
+    if (service.identity.model.empty()) unnamed.push_back(service.servers.front());
   }
   if (unnamed.size() <= 1) return services;
+  const std::string both = unnamed[0].url() + " and " + unnamed[1].url();
+  if (setup::hides_model(unnamed[0].identity) || setup::hides_model(unnamed[1].identity)) {
+    return fail(Code::Invalid, "Without the right API key, Fettle cannot tell whether " + both +
+                                   " have the same model, so a request could get the wrong one's "
+                                   "response. Set FETTLE_API_KEY or pass --api-key-file.");
+  }
   return fail(Code::Invalid,
-              "A request goes to the servers of its `model`, but " + unnamed[0] + " and " +
-                  unnamed[1] +
-                  " are of different kinds, and neither has one fixed model name. Give the "
-                  "servers of each model one name, as by --served-model-name or --alias.");
+              "A request goes to the servers of its `model`, but " + both +
+                  " have different engines or models, and neither has one fixed model name. Give "
+                  "the servers of each model one name, as by --served-model-name or --alias.");
 }
 
 bool Settings::alerts() const { return !receiver_url.empty() || file_has_key(*this, "route"); }

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "cli/setup/coverage.h"
+#include "cli/setup/membership/model_match.h"
 #include "cli/setup/words.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/user_unit.h"
@@ -216,16 +217,11 @@ std::vector<std::string> about_peers(const Server& server, const std::vector<Ser
       services, server.name, [](const Service& service) { return service.servers.back().name; });
   std::vector<std::string> lines;
   if (own->servers.size() == 1 && services.size() > 1) {
-    lines.push_back(server.name + " and " + services.front().servers.front().name +
+    const Server& first = services.front().servers.front();
+    lines.push_back(server.name + " and " + first.name +
                     " do not list the same model, so neither takes over the other's requests.");
-  }
-  // vLLM refuses a model that it lacks, and the gateway then tries a peer.
-  const setup::Identity& is = server.identity;
-  if (own->servers.size() > 1 && is.needs_key && is.listed_ids.empty() && is.engine != "vllm") {
-    lines.push_back(server.name + " hides its model, and is taken for a peer of " +
-                    own->servers.front().name +
-                    ". If their models differ, a request may get the wrong one's response. Set "
-                    "FETTLE_API_KEY or pass --api-key-file.");
+    if (!setup::serves_same_model(server.identity, first.identity).has_value())
+      lines.back() += std::string(" ") + setup::kHowToNameReplicas;
   }
   const auto twin = std::ranges::find(own->servers, server.numeric, &Server::numeric);
   if (twin->name != server.name) {

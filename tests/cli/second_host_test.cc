@@ -180,12 +180,15 @@ TEST(JoiningHost, ComparesWithANodeWhereTheSpecNamesNoModel) {
   const auto lists = [](const std::string& id) {
     return Identity{.listed_model = id, .listed_ids = {id}};
   };
-  EXPECT_EQ(serves_same_model(lists("qwen"), "", lists("qwen")), true);
-  EXPECT_EQ(serves_same_model(lists("bge"), "", lists("qwen")), false);
-  EXPECT_EQ(serves_same_model(lists("/a/q.gguf"), "", lists("/b/q.gguf")), true);
-  EXPECT_EQ(serves_same_model(lists("/a/q.gguf"), "", lists("qwen")), std::nullopt);
-  EXPECT_EQ(serves_same_model(lists("qwen"), "", {}), std::nullopt);
-  EXPECT_EQ(serves_same_model({}, "qwen", lists("qwen")), std::nullopt);
+  EXPECT_EQ(serves_same_model(lists("qwen"), lists("qwen")), true);
+  EXPECT_EQ(serves_same_model(lists("bge"), lists("qwen")), false);
+  EXPECT_EQ(serves_same_model(lists("/a/q.gguf"), lists("/b/q.gguf")), std::nullopt);
+  EXPECT_EQ(serves_same_model(lists("/a/q.gguf"), lists("qwen")), std::nullopt);
+  EXPECT_EQ(serves_same_model(lists("qwen"), {}), std::nullopt);
+  Identity chat = lists("chat"), code = lists("code");
+  chat.listed_ids.insert("default");
+  code.listed_ids.insert("default");
+  EXPECT_EQ(serves_same_model(chat, code), false);
 }
 
 TEST(YamlEdit, RemovesAKeyWithItsValue) {

@@ -49,6 +49,28 @@ TEST(SetupGateway, ListenIsSharedAndClientsGetAnAddressThatWorks) {
   EXPECT_EQ(plan.gateway_changes.at(1).text, "Send the clients of code to http://gpu1:9000/v1");
 }
 
+TEST(SetupGateway, JoinsOnlyServersThatListTheSameModel) {
+  const auto plan_for = [](const Identity& one, const Identity& other) {
+    Found found = host_with({"any"});
+    found.servers.at(found.loose[0]).identity = one;
+    found.servers.at(found.loose[1]).identity = other;
+    return make_plan(found, {.gateway = "", .only_nodes = true}).value();
+  };
+  const auto lists = [](const std::string& id, const std::string& owner) {
+    return identify({{"/v1/models",
+                      {200, R"({"object":"list","data":[{"id":")" + id + R"(","owned_by":")" +
+                                owner + "\"}]}"}}});
+  };
+  const Identity file = lists("/a/m.gguf", "llamacpp");
+  EXPECT_EQ(plan_for(file, file).services.size(), 1U);
+  const Plan apart = plan_for(file, lists("/b/m.gguf", "llamacpp"));
+  EXPECT_EQ(apart.services.size(), 2U);
+  EXPECT_TRUE(joined(apart.notes).contains("--alias"));
+  EXPECT_EQ(plan_for(lists("chat", "me"), lists("code", "me")).services.size(), 2U);
+  const Identity hidden{.answers = true, .engine = "sglang", .needs_key = true};
+  EXPECT_TRUE(joined(plan_for(hidden, hidden).notes).contains("an API key hides a model"));
+}
+
 TEST(SetupGateway, SaysThatItDropsWeightsAndLimits) {
   const auto is_noted = [](const std::string& options) {
     const std::string backend = "backend be\n mode http\n default-server weight 100\n";

@@ -123,12 +123,16 @@ TEST(UpServices, AreOneForEachModel) {
   EXPECT_EQ(seen, (Words{"qwen3 Qwen/Qwen3 2", "qwen3-2 org/qwen3 1", "vllm  1"}));
 }
 
-TEST(UpServices, AModelFileMayLieInAnotherFolderOnEachHost) {
-  const core::Spec spec = spec_for(
-      {serving("a:1", {"/a/m.gguf"}, "llamacpp"), serving("b:1", {"/b/m.gguf"}, "llamacpp")});
-  ASSERT_EQ(spec.services.size(), 1U);
-  EXPECT_EQ(spec.services[0].engine, "llamacpp");
-  EXPECT_EQ(spec.services[0].model.id, "");
+TEST(UpServices, FilesOfOneNameInDifferentFoldersAreDifferentModels) {
+  const auto with_files = [](const std::string& one, const std::string& other) {
+    return services_of({serving("a:1", {one}, "llamacpp"), serving("b:1", {other}, "llamacpp")});
+  };
+  const core::Spec spec = spec_of(with_files("/a/m.gguf", "/b/m.gguf").value(), kSettings).value();
+  ASSERT_EQ(spec.services.size(), 2U);
+  EXPECT_EQ(spec.services[1].model.id, "/b/m.gguf");
+  // No spec can name these.
+  EXPECT_TRUE(with_files("../a/m.gguf", "../b/m.gguf").error().what.ends_with("--alias."));
+  EXPECT_EQ(with_files("../a/m.gguf", "../a/m.gguf").value().size(), 1U);
 }
 
 TEST(UpServices, ServersWithOneModelUnderSeveralNamesAreOneIfAFirstNameIsCommon) {
@@ -144,18 +148,18 @@ TEST(UpServices, ServersWithOneModelUnderSeveralNamesAreOneIfAFirstNameIsCommon)
             2U);
 }
 
-TEST(UpServices, ServersThatHideTheirModelGetAWarningUnlessTheyRefuseOtherModels) {
+TEST(UpServices, ServersThatHideTheirModelAreRefusedUnlessTheyRefuseOtherModels) {
   const auto hidden = [](const std::string& url, const std::string& engine) {
     Server server = read_urls({url}).at(0);
     server.identity =
         setup::identify({{"/v1/models", {401, ""}}, {"/metrics", {200, engine + ":x 1"}}});
     return server;
   };
-  for (const std::string engine : {"vllm", "llamacpp"}) {
-    const Server second = hidden("b:1", engine);
-    const auto lines = about_peers(second, services_of({hidden("a:1", engine), second}).value());
-    EXPECT_EQ(joined(lines, "|").contains("FETTLE_API_KEY"), engine != "vllm");
-  }
+  EXPECT_EQ(services_of({hidden("a:1", "vllm"), hidden("b:1", "vllm")}).value().size(), 1U);
+  EXPECT_TRUE(services_of({hidden("a:1", "llamacpp")}));
+  const auto both = services_of({hidden("a:1", "llamacpp"), hidden("b:1", "llamacpp")});
+  ASSERT_FALSE(both);
+  EXPECT_TRUE(both.error().what.contains("Set FETTLE_API_KEY"));
 }
 
 TEST(UpServices, AnUnknownEngineGetsACanaryOnlyForItsOneModel) {
@@ -194,7 +198,8 @@ TEST(UpSentences, WarnOfServersThatCannotStandInForEachOther) {
     return joined(about_peers(second, services_of({first, second}).value()), "|");
   };
   EXPECT_EQ(about(serving("a:1", {"x", "y"}), serving("b:1", {"y", "x"})), "");
-  EXPECT_EQ(about(serving("a:1", {"/a/m.gguf"}), serving("b:1", {"/b/m.gguf"})), "");
+  EXPECT_TRUE(
+      about(serving("a:1", {"/a/m.gguf"}), serving("b:1", {"/b/m.gguf"})).contains("--alias"));
   EXPECT_EQ(about(serving("a:1", {"x"}), serving("b:1", {"y"})),
             "b and a do not list the same model, so neither takes over the other's requests.");
   Server twin = serving("b:1", {"x"});

@@ -5,19 +5,37 @@
 #include "cli/setup/model_list.h"
 
 namespace fettle::cli::setup {
+namespace {
 
-std::optional<bool> serves_same_model(const Identity& server, const std::string& model,
-                                      const Identity& node) {
-  const auto is_listed = [&](const std::string& id) { return server.listed_ids.contains(id); };
-  if (!model.empty()) return is_listed(model) ? std::optional(true) : std::nullopt;
-  if (std::ranges::any_of(node.listed_ids, is_listed)) return true;
-  const std::string& ours = server.listed_model;
-  const std::string& theirs = node.listed_model;
-  if (ours.empty() || theirs.empty()) return std::nullopt;
-  if (!is_file_path(ours) && !is_file_path(theirs)) return false;
-  // Each host may keep the same weights in another folder, or under another name.
-  const auto file_of = [](const std::string& path) { return path.substr(path.rfind('/') + 1); };
-  return file_of(ours) == file_of(theirs) ? std::optional(true) : std::nullopt;
+/// Also true if its ID does not fit into a spec, so that `listed_model` is empty.
+bool has_fixed_model(const Identity& is) { return !is.several_models && !is.listed_ids.empty(); }
+
+}  // namespace
+
+std::optional<bool> serves_same_model(const Identity& one, const Identity& other) {
+  if (!has_fixed_model(one) || !has_fixed_model(other)) {
+    const auto is_shared = [&](const std::string& id) { return other.listed_ids.contains(id); };
+    return std::ranges::any_of(one.listed_ids, is_shared) ? std::optional(true) : std::nullopt;
+  }
+  // A further name alone will not do, since different models may share one such as `default`.
+  if (one.listed_ids == other.listed_ids || one.listed_ids.contains(other.listed_model) ||
+      other.listed_ids.contains(one.listed_model))
+    return true;
+  const auto is_named = [](const std::string& id) { return !id.empty() && !is_file_path(id); };
+  if (is_named(one.listed_model) && is_named(other.listed_model)) return false;
+  return std::nullopt;
+}
+
+/// vLLM and LiteLLM refuse a model that they lack, and the gateway then tries a peer.
+bool hides_model(const Identity& server) {
+  return server.needs_key && server.listed_ids.empty() && !server.several_models &&
+         !server.has_own_api && !server.is_litellm && server.engine != "vllm";
+}
+
+bool may_be_replicas(const Identity& one, const Identity& other) {
+  if (has_fixed_model(one) != has_fixed_model(other)) return false;
+  if (has_fixed_model(one)) return serves_same_model(one, other).value_or(false);
+  return !hides_model(one) && !hides_model(other);
 }
 
 }  // namespace fettle::cli::setup

@@ -1,4 +1,6 @@
-// Compares the model of a joining host's server with that of a service. Pure.
+// ModelMatch: decides from their lists of models which servers are replicas, for `fettle up`, setup
+// and `fettle join`. Different IDs are different models: files of one name and size may hold other
+// weights, and these commands compare no results. Pure.
 #pragma once
 
 #include <optional>
@@ -8,9 +10,18 @@
 
 namespace fettle::cli::setup {
 
-/// `model`: the service's `model.id`. Without one, the list of `node`, one of its nodes, counts.
-/// Nullopt: the lists do not settle it.
-std::optional<bool> serves_same_model(const Identity& server, const std::string& model,
-                                      const Identity& node);
+inline constexpr const char* kHowToNameReplicas =
+    "If they have the same model, give it one name at each, as by --alias or --served-model-name.";
+
+/// Nullopt: the lists do not settle it. One is unknown, or names a file that the other may keep
+/// elsewhere.
+std::optional<bool> serves_same_model(const Identity& one, const Identity& other);
+
+/// An API key hides the server's one model, and it would respond to a request for any other.
+bool hides_model(const Identity& server);
+
+/// As far as models go, one service may have both: they have the same model, or neither has a fixed
+/// one.
+bool may_be_replicas(const Identity& one, const Identity& other);
 
 }  // namespace fettle::cli::setup
