@@ -94,6 +94,12 @@ struct Asked {
   std::optional<BareProcess> bare;
   bool has_parts = false;  // it is the head of a model in several parts
   Words further_parts;     // on this host, as core::PartSpec::unit
+  bool is_of_up = false;   // it is the engine or the gateway of a running `fettle up`
+
+  /// Setup and `join` take it without being told to.
+  bool is_unguarded_engine() const {
+    return !is_of_up && (!identity.engine.empty() || identity.hidden_by_key);
+  }
 
   /// Its unit or container, as core::PartSpec::unit.
   std::string runner() const {
@@ -132,6 +138,8 @@ struct Found {
   std::string container_socket;  // for the member file; empty: the default finds the same
   EngineUnits units;             // only with `in_place`, `recommends` or an adoption
   bool has_up = false;           // a `fettle up` has an engine, also a stopped one
+  Words containers_of_up;        // the IDs of those that have a `fettle up` inside
+  Words ups;                     // outside of containers: "anna's `fettle up --name chat`"
   bool has_up_in_container = false;
   std::vector<PartProcess> workers;  // of models whose heads are on other hosts; one for each unit
 };

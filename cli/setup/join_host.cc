@@ -263,8 +263,12 @@ class HostJoin {
       if (is_named && !asked.local) {
         return fail(Code::NotFound, "No server of this host listens at " + to_string(at) + ".");
       }
-      const bool is_engine = !asked.identity.engine.empty() || asked.identity.hidden_by_key;
-      if (asked.local && (is_named || is_engine)) consider(found, at, ports);
+      if (is_named && asked.is_of_up) {
+        return fail(Code::Conflict, to_string(at) +
+                                        " belongs to a running `fettle up`. End that, run its "
+                                        "engine as a systemd unit or a container, and join again.");
+      }
+      if (asked.local && (is_named || asked.is_unguarded_engine())) consider(found, at, ports);
     }
     if (!silent.empty()) {
       notes_.push_back("No response came from " + few(silent) +

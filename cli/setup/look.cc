@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "cli/commands/service.h"
+#include "cli/setup/adopt/running_up.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/engine_ports.h"
 #include "cli/setup/find_balancers.h"
@@ -38,6 +39,7 @@ constexpr std::size_t kProcBytesMax = 256U * 1024 * 1024;  // /proc/net/tcp of a
 constexpr std::size_t kAskedMax = 1024;
 constexpr std::size_t kUnnamedMax = 64;
 constexpr std::size_t kSocketsMax = 8;
+constexpr const char* kRestartedByUp = "`fettle up` runs it, and restarts it itself";
 
 /// The `-f` arguments of a HAProxy that runs as root. Any user can name a process `haproxy`.
 Words configs_in_use() {
@@ -159,8 +161,9 @@ void take_listener(const Listener& listener, Asked& asked) {
   identify_by_command(listener.command, asked.identity);
   const std::string key = key_source_in(listener.command, {});
   if (!key.empty()) asked.identity.key_source = key + " of the server's command";
-  if (runs_under_up(listener)) {
-    asked.no_restart = "`fettle up` runs it, and restarts it itself";
+  asked.is_of_up = belongs_to_up(listener);
+  if (asked.is_of_up) {
+    asked.no_restart = kRestartedByUp;
   } else if (is_runtime_unit(listener.unit)) {
     asked.no_restart =
         "it runs in a container that setup could not identify. Add `container` "
@@ -173,13 +176,14 @@ void take_listener(const Listener& listener, Asked& asked) {
   }
 }
 
-void take_container(const Container& container, Asked& asked) {
+void take_container(const Found& found, const Container& container, Asked& asked) {
   asked.local = true;
   const std::string command = joined(container.command, " ");
   identify_by_command(command, asked.identity);
   const std::string key = key_source_in(command, container.variables);
   if (!key.empty()) asked.identity.key_source = key + " of the container " + container.name;
-  asked.no_restart = reason_not_to_restart(container);
+  asked.is_of_up = has(found.containers_of_up, container.id);
+  asked.no_restart = asked.is_of_up ? kRestartedByUp : reason_not_to_restart(container);
   if (!asked.no_restart.empty()) return;
   asked.unit = container.unit;
   if (!asked.unit.empty()) return;
@@ -215,7 +219,7 @@ void visit(const Servers& servers, const std::vector<Listener>& listeners, Visit
     }
     if (container != nullptr) {
       visited.containers.insert(container);
-      take_container(*container, asked);
+      take_container(found, *container, asked);
     } else if (listener != nullptr) {
       take_listener(*listener, asked);
     }
@@ -288,11 +292,17 @@ bool is_further_server(const Listener& listener, const Visited& visited, const F
 
 bool is_of_installed_up(const Listener& listener) { return listener.unit.contains("/fettle-up-"); }
 
-void find_ups(Found& found) {
+void find_ups(const ProcessTable& processes, Found& found) {
   found.has_up = std::ranges::any_of(found.listeners, is_of_installed_up);
   for (const pid_t pid : io::all_processes()) {
-    if (is_engine_parent(pid))
-      (is_in_container(pid) ? found.has_up_in_container : found.has_up) = true;
+    if (!is_engine_parent(pid)) continue;
+    (is_in_container(pid) ? found.has_up_in_container : found.has_up) = true;
+    if (const Container* container = container_of(found.containers, processes, pid))
+      found.containers_of_up.push_back(container->id);
+  }
+  for (const adopt::RunningUp& up : adopt::find_running_ups()) {
+    const std::string option = up.name.empty() ? "" : " --name " + up.name;
+    found.ups.push_back(ascii(up.user.name) + "'s `fettle up" + option + "`");
   }
 }
 
@@ -330,7 +340,7 @@ Status look_at_servers(const Options& options, const std::vector<Listener>& list
     const auto container = std::ranges::find(found.containers, listener->container, &Container::id);
     if (container != found.containers.end() && container->is_swapped) continue;
     if (runs_under_up(*listener)) found.notes.push_back(to_string(at) + kLeftToUp);
-    if (runs_under_up(*listener) || is_of_installed_up(*listener)) continue;
+    if (belongs_to_up(*listener) || is_of_installed_up(*listener)) continue;
     // Any user can listen, and could then page people.
     const bool is_of_system = core::is_unit(listener->unit);
     if (options.yes && !is_of_system && listener->container.empty()) {
@@ -424,7 +434,7 @@ Result<Found> look(const Options& options) {
   const ProcessTable processes = read_processes();
   find_containers(options, processes, found);
   found.listeners = find_listeners(found.containers, processes);
-  find_ups(found);
+  find_ups(processes, found);
   if (is_set_up && options.in_place) found.units = read_moved_units();
   if (is_set_up) return found;
   for (const Listener& listener : found.listeners) {

@@ -145,11 +145,48 @@ void check_overwriting(const Options& options, const OldMember& old, Plan& plan)
   }
 }
 
+/// What guards engines of this host already, and what to do. Empty: nothing does.
+std::string about_running_ups(const Found& found) {
+  Words lines;
+  if (!found.ups.empty()) {
+    lines.push_back(
+        "Fettle runs here already, as " + few(found.ups) +
+        ". `sudo fettle status` shows how to reach it. To set its engine up in another way, first "
+        "end it as that user; `fettle uninstall` removes an installed one.");
+  }
+  if (found.has_up_in_container) {
+    lines.emplace_back(
+        "Fettle runs here already, as a container's entrypoint. To set its engine up in another "
+        "way, first run `fettle uninstall` and `docker compose up -d` in its project's folder.");
+  }
+  return joined(lines, "\n");
+}
+
+/// After the services are chosen. Conflict: the operator has named a server of a `fettle up`.
+Status leave_servers_of_ups(const Found& found, const Options& options, Plan& plan) {
+  for (const auto& [address, asked] : found.servers) {
+    const auto has_it = [&](const Service& service) {
+      return std::ranges::count(service.nodes, address, &Node::address) > 0;
+    };
+    if (!asked.is_of_up || std::ranges::any_of(plan.services, has_it)) continue;
+    const std::string at = to_string(address);
+    if (has(options.nodes, at)) {
+      return fail(Code::Conflict, "Nothing was written. " + at +
+                                      " is the engine or the gateway of a running `fettle up`. " +
+                                      about_running_ups(found));
+    }
+    const bool is_in_container = !found.containers_of_up.empty() && found.ups.empty();
+    plan.notes.push_back(
+        at + (is_in_container ? " is left to the Fettle in its container." : kLeftToUp));
+  }
+  return {};
+}
+
 Status take_services(const Found& found, const Options& options, Plan& plan) {
   plan.notes = found.notes;
   std::ranges::transform(found.workers, std::back_inserter(plan.notes), advice_for_worker);
   for (const auto& [address, asked] : found.servers) {
-    if (!asked.identity.is_gateway) continue;
+    if (!asked.identity.is_gateway || asked.is_of_up) continue;
     plan.notes.push_back(to_string(address) +
                          " is Fettle's gateway, and no engine. Name its servers on other hosts "
                          "with --node HOST:PORT.");
@@ -157,6 +194,7 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
   plan.services =
       choose_services(options.in_place ? with_units_keys(found) : found, options, plan.notes);
   add_pools(found, options, plan);
+  FETTLE_CHECK(leave_servers_of_ups(found, options, plan));
   plan.restart_changes = restart_advice(plan.services);
   Words backends;
   std::set<std::uint16_t> ports = found.ports;
@@ -188,6 +226,8 @@ Status take_services(const Found& found, const Options& options, Plan& plan) {
     if (!has(usable, name)) return missing(who + " usable backend '" + ascii(name) + "'.");
   }
   if (plan.services.empty() && options.cluster.empty()) {
+    if (const std::string ups = about_running_ups(found); !ups.empty())
+      return missing("No other inference server was found. " + ups);
     return missing(
         "No inference server was found. Start the servers, or name them with --haproxy-config "
         "FILE, --nginx-config FILE, --traefik-config FILE, --litellm-config FILE, --backend NAME "

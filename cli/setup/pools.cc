@@ -11,8 +11,7 @@ namespace {
 bool has_engine(const Found& found, const Pool& pool) {
   return std::ranges::any_of(pool.servers, [&](const Server& server) {
     if (!server.address || !found.servers.contains(*server.address)) return false;
-    const Identity& is = found.servers.at(*server.address).identity;
-    return !is.engine.empty() || is.hidden_by_key;
+    return found.servers.at(*server.address).is_unguarded_engine();
   });
 }
 

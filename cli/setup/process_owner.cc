@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "base/text.h"
 #include "cli/setup/look.h"
 #include "io/host/accounts.h"
 #include "io/host/proc_files.h"
@@ -68,6 +69,18 @@ bool is_in_container(int pid) {
   struct stat other{}, own{};
   return stat(("/proc/" + std::to_string(pid) + "/ns/pid").c_str(), &other) == 0 &&
          stat("/proc/self/ns/pid", &own) == 0 && other.st_ino != own.st_ino;
+}
+
+bool belongs_to_up(const Listener& listener) {
+  const auto is_up = [](const std::string& pid) {
+    constexpr std::size_t kFirstWords = 4;  // `fettle --name chat up`
+    if (io::short_name_of(pid_of("/proc/" + pid)) != "fettle") return false;
+    Words words = split(joined(arguments_of("/proc/" + pid), " "), " ");
+    words.resize(kFirstWords);
+    return has(words, "up");
+  };
+  return runs_under_up(listener) || std::ranges::any_of(listener.pids, is_up) ||
+         std::ranges::any_of(listener.ancestors, is_up);
 }
 
 bool runs_under_up(const Listener& listener) {

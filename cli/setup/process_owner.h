@@ -23,5 +23,7 @@ bool is_engine_parent(int pid);
 bool is_in_container(int pid);
 /// A `fettle up` restarts it already.
 bool runs_under_up(const Listener& listener);
+/// A `fettle up` holds it, or has started its process: it is that one's engine or gateway.
+bool belongs_to_up(const Listener& listener);
 
 }  // namespace fettle::cli::setup

@@ -97,9 +97,7 @@ void add_needs(Identity& common, const Identity& one) {
   }
 }
 
-bool is_engine(const Node& node) {
-  return !node.asked.identity.engine.empty() || node.asked.identity.hidden_by_key;
-}
+bool is_engine(const Node& node) { return node.asked.is_unguarded_engine(); }
 
 /// For servers that are left out: says so if a key or TLS may hide an engine. False: neither does.
 bool note_access(const std::string& what, const std::string& service, const std::string& option,
@@ -228,6 +226,7 @@ void add_loose(const Found& found, const Options& options, std::vector<Service>&
       kinds;
   for (const core::Address& address : found.loose) {
     Node node{.address = address, .asked = asked_at(found, address)};
+    if (node.asked.is_of_up) continue;
     node.follows = follows_container(found, node);
     const std::string where = to_string(address);
     if (!is_engine(node) && !has(options.nodes, where)) {

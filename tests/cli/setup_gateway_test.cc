@@ -131,6 +131,22 @@ TEST(SetupGateway, ASecondRunKeepsItWithoutTheFlag) {
   EXPECT_TRUE(std::ranges::none_of(second.files, &File::changes));
 }
 
+TEST(SetupGateway, LeavesTheServersOfARunningUpAlone) {
+  for (Found found : {host_with({"chat"}), site()}) {
+    found.ups = {"anna's `fettle up --name chat`"};
+    for (auto& [address, asked] : found.servers) asked.is_of_up = true;
+    const auto plan = make_plan(found, {});
+    ASSERT_FALSE(plan);
+    EXPECT_TRUE(plan.error().what.contains("runs here already, as anna's")) << plan.error().what;
+    EXPECT_TRUE(plan.error().what.contains(kLeftToUp));
+    const Words named{to_string(found.servers.begin()->first)};
+    EXPECT_EQ(make_plan(found, {.nodes = named}).error().code, Code::Conflict);
+  }
+  Found found = host_with({"chat"});
+  found.servers.begin()->second.is_of_up = true;
+  EXPECT_EQ(make_plan(found, {}).value().services.at(0).nodes.size(), 1U);
+}
+
 TEST(SetupGateway, IsNotTakenForTheEngineBehindIt) {
   EXPECT_FALSE(may_be_engine({{"0.0.0.0", 8000}, {}, "/usr/sbin/fettle-gateway"}));
   Answers answers = recorded("vllm");

@@ -41,7 +41,10 @@ async function refuses({ gpu1 }) {
     -- ./vllm serve --host 127.0.0.1 --port 8101`);
   await untilUpServes(gpu1);
   await assert.rejects(gpu1.sh(`${ANNA} fettle member invite gpu2 --role agent`), /sudo fettle setup --invite gpu2 --listen 0.0.0.0:8101/);
-  await assert.rejects(gpu1.sh('fettle setup --dry-run'), /17800 is left to the `fettle up`/);
+  await assert.rejects(gpu1.sh('fettle setup --dry-run'), /anna's `fettle up --name chat`.*17800 is left to the `fettle up`/s);
+  for (const port of [8101, 17800]) {
+    await assert.rejects(gpu1.sh(`fettle setup --yes --in-place http://127.0.0.1:${port}`), /exit 4.*of a running `fettle up`/s);
+  }
   await assert.rejects(gpu1.sh('fettle setup --yes --cluster llm --address 10.77.0.1'), /exit 4.*cluster would be empty/s);
   await assert.rejects(gpu1.sh(INVITE), /exit 4.*add: --listen 0.0.0.0:8101/s);
   await assert.rejects(gpu1.sh(`${INVITE} --listen 0.0.0.0:8101`), /exit 4.*Write `user: anna`/s);
