@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 
 #include "base/text.h"
 #include "core/detect/activity/usage_meter.h"
 #include "core/detect/activity/waiting_work.h"
+#include "core/detect/requests/errors.h"
 
 namespace fettle::core {
 namespace {
@@ -13,6 +15,12 @@ namespace {
 bool is_server_error(const FailedRequest& request) {
   return request.status >= FailedRequest::kFirstServerError &&
          request.status != FailedRequest::kUnavailable;
+}
+
+bool are_of_many_clients(std::span<const FailedRequest> failed) {
+  std::set<std::uint64_t> clients;
+  for (const FailedRequest& one : failed) clients.insert(one.client());
+  return clients.size() >= kManyClients;
 }
 
 std::string failure_in_words(const FailedRequest& request) {
@@ -80,12 +88,17 @@ std::string LastingErrors::find_quickly(std::span<const FailedRequest> failed,
   const FailedRequest& last = failed.back();
   if (streak_.gpu_failed)
     return "its requests fail after a fatal GPU error" + failure_in_words(last);
-  // A job may go on after its response. Failing requests may keep the processes busy too.
-  const bool rests = node.idle_for >= UsageMeter::kIdleFor;
-  const bool is_free =
-      (rests && streak_.rested_at <= last.began) || last.began - streak_.began >= node.hang_after;
-  if (!are_many_different(failed) || !is_free || node.work.waits_since <= streak_.began) return "";
+  if (!are_many_different(failed) || !are_of_many_clients(failed) || !has_ended_work(last, node) ||
+      node.work.waits_since <= streak_.began)
+    return "";
   return "five different requests in a row have failed" + failure_in_words(last);
+}
+
+/// A job may go on after its response. Failing requests may keep the processes busy too.
+bool LastingErrors::has_ended_work(const FailedRequest& last, const Node& node) const {
+  const bool rests = node.idle_for >= UsageMeter::kIdleFor;
+  return (rests && streak_.rested_at <= last.began) ||
+         last.began - streak_.began >= node.hang_after;
 }
 
 /// A server that loads, or whose queue is full, gives 503 while it is busy. One that has just been
@@ -93,9 +106,10 @@ std::string LastingErrors::find_quickly(std::span<const FailedRequest> failed,
 std::string LastingErrors::find_slowly(std::span<const FailedRequest> failed,
                                        const Node& node) const {
   const FailedRequest& last = failed.back();
-  const bool is_free = last.status == FailedRequest::kUnavailable
-                           ? node.idle_for >= UsageMeter::kIdleFor
-                           : streak_.paused_at >= last.began - WaitingWork::kSuspectAfter;
+  const bool has_paused = last.status == FailedRequest::kUnavailable
+                              ? node.idle_for >= UsageMeter::kIdleFor
+                              : streak_.paused_at >= last.began - WaitingWork::kSuspectAfter;
+  const bool is_free = has_paused || (is_server_error(last) && has_ended_work(last, node));
   if (!are_many_different(failed) || last.ended - streak_.began < kLastingFor || !is_free ||
       node.work.waits_since <= streak_.began)
     return "";

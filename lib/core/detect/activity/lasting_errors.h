@@ -2,7 +2,7 @@
 // requests fail. Bad input can give 500 too, so it takes one of these, with no success in between:
 //
 //   failures                               the node                     another restart
-//   five different ones, with a 5xx        has ended all earlier work   once it has served again
+//   five different 5xx, of three clients   has ended all earlier work   once it has served again
 //   two, with a 5xx                        logs a fatal GPU error       the same
 //   five different ones, over two minutes  does no other work           after a day
 //
@@ -57,6 +57,7 @@ class LastingErrors {
                                          const Node& node) const;
   [[nodiscard]] std::string find_slowly(std::span<const FailedRequest> failed,
                                         const Node& node) const;
+  [[nodiscard]] bool has_ended_work(const FailedRequest& last, const Node& node) const;
   bool may_restart(const Node& node, Time now);
 
   Streak streak_;

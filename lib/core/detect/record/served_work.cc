@@ -22,6 +22,14 @@ bool refuses_request(std::uint16_t status) {
   return status / 100 == kClientErrors || status == kNotImplemented || status == kOverloaded;
 }
 
+/// FailedRequest::identity. The client's hash has no salt, so that all hosts agree on it. It is
+/// mixed, because similar addresses differ only in the hash's lower bits.
+std::uint64_t identity_of(std::uint64_t content, std::string_view client) {
+  constexpr std::uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  return (content & FailedRequest::kContentBits) |
+         ((stable_hash(client) * kGoldenRatio) & ~FailedRequest::kContentBits);
+}
+
 }  // namespace
 
 /// A path that is not known may be as slow as any other.
@@ -41,9 +49,10 @@ void ServedWork::ended(const EndedRequest& request, Time at) {
   if (request.ending == Ending::Whole) return served(request, at);
   if (!is_failure_of_node(request)) return;
   // A load balancer's log shows no body, so one client's requests of one size are identical.
+  const std::uint64_t content = request.client ^ request.kind ^ request.origin.bytes.value_or(0);
   FailedRequest failed{.began = at - request.took,
                        .ended = at,
-                       .identity = request.client ^ request.kind ^ request.origin.bytes.value_or(0),
+                       .identity = identity_of(content, request.origin.client),
                        .status = request.status,
                        .target = request.origin.target,
                        .model = request.model};
@@ -57,13 +66,14 @@ void ServedWork::ended(const EndedRequest& request, Time at) {
 void ServedWork::rescued(const RescuedRequest& request, Time at) {
   std::optional<FailedRequest> attempt = std::exchange(failed_attempt_, {});
   if (is_saved(request.result) && attempt) {
-    // A peer has served this request, so it was no bad input, and each repeat of it counts.
-    attempt->identity = static_cast<std::uint64_t>(attempt->ended.ns);
+    // A peer has served this request, so it was no bad input, and it counts like a new client's.
+    const auto unique = static_cast<std::uint64_t>(attempt->ended.ns);
+    attempt->identity = identity_of(unique, std::to_string(unique));
     return add_failure(*std::move(attempt));
   }
   if (!request.speaks || request.result != Rescue::Lost || refuses_request(request.status)) return;
-  add_failure({at - request.took, at, request.identity, request.status, request.origin.target,
-               request.model});
+  add_failure({at - request.took, at, identity_of(request.identity, request.origin.client),
+               request.status, request.origin.target, request.model});
 }
 
 void ServedWork::served(const EndedRequest& request, Time at) {

@@ -43,12 +43,13 @@ struct Server : Engine {
     record.balancer.progress.listed(std::array{&request}, true, now.at);
     read_record();
   }
-  /// One request a second, with these bodies.
+  /// One request a second, with these bodies, from `clients` clients in turn.
   Outcome fails(std::initializer_list<std::uint64_t> bodies, Duration cpu = kIdle,
                 RescuedRequest request = {.status = 500}) {
     if (request.origin.target.empty()) request.origin.target = "POST /predict";
     for (const std::uint64_t body : bodies) {
       request.identity = body;
+      request.origin.client = "10.0.0." + std::to_string(++sent % clients);
       record.balancer.served.rescued(request, now.at + milliseconds(500));
       read_record();
       run(1, cpu);
@@ -59,9 +60,12 @@ struct Server : Engine {
     rule.probed({FaultClass::Service, From::Each},
                 {.probe = "jobs", .at = now.at, .readings = {{"n", jobs}}}, Outcome::Pass);
   }
+
+  int clients = 3;
+  int sent = 0;
 };
 
-TEST(FailingWork, FiveDifferentRequestsEarnARestart) {
+TEST(FailingWork, FiveDifferentRequestsOfThreeClientsEarnARestart) {
   Server server;
   EXPECT_EQ(server.fails({1, 2, 3, 4}), Outcome::Pass);
   EXPECT_EQ(server.fails({5}), Outcome::BadStatus);
@@ -168,6 +172,33 @@ TEST(LastingFailure, EarnsARestartAfterTwoMinutesAtANodeWithoutOtherWork) {
   Server respawns;
   const auto loads_after_each = [](int second) { return second % 10 < 4 ? seconds(1) : kIdle; };
   EXPECT_EQ(fails_for(respawns, 0, loads_after_each), 120);
+}
+
+TEST(LastingFailure, OfOneOrTwoClientsEarnsARestartOnlyIfItGoesOn) {
+  for (const int clients : {1, 2}) {
+    Server server;
+    server.clients = clients;
+    server.fails({1, 2, 3, 4, 5, 6});
+    server.run(600, kIdle);
+    EXPECT_EQ(server.sample.outcome, Outcome::Pass);
+    server.serves();
+    EXPECT_EQ(fails_for(server, 500, idles), 120);
+    EXPECT_EQ(server.sample.outcome, Outcome::BadStatus);
+    server.restart();
+    server.serves();
+    EXPECT_EQ(fails_for(server, 500, idles), 120);
+    EXPECT_EQ(server.sample.outcome, Outcome::Warned) << "it has had its restart for today";
+  }
+}
+
+TEST(LastingFailure, ThatKeepsTheProcessesBusyEarnsARestartAfterHangAfter) {
+  Server server;
+  server.clients = 1;
+  server.run(5, seconds(1));
+  const auto works = [](int /*second*/) -> Duration { return seconds(1); };
+  EXPECT_EQ(fails_for(server, 500, works), 0);
+  EXPECT_LT(fails_for(server, 500, works), 20);
+  EXPECT_EQ(server.sample.outcome, Outcome::BadStatus);
 }
 
 TEST(LastingFailure, ALoadAFullQueueOrARefusalEarnsNone) {

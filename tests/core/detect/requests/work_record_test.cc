@@ -33,9 +33,9 @@ class TwoHosts : public testing::Test {
   void fails() {
     gateway.heard({.server = "a", .ending = Ending::Failed, .speaks = true, .is_attempt = true},
                   now);
-    gateway.rescued(
-        {.server = "a", .origin = {.target = "POST /predict"}, .identity = ++bodies, .status = 500},
-        now);
+    const RequestOrigin origin{.client = "10.0.0." + std::to_string(bodies % clients),
+                               .target = "POST /predict"};
+    gateway.rescued({.server = "a", .origin = origin, .identity = ++bodies, .status = 500}, now);
   }
   /// The seconds until the node's own host asks for a restart; 0: it does not.
   int run(int length, const std::function<void()>& each = [] {}) {
@@ -73,12 +73,18 @@ class TwoHosts : public testing::Test {
   SharedWork shared;
   Time now = Time{} + minutes(10);
   std::uint64_t bodies = 0;
+  std::uint64_t clients = 3;
   int reports = 0;
   bool counts = true;
 };
 
 TEST_F(TwoHosts, FailuresAtTheOtherGatewayEarnARestart) {
   EXPECT_EQ(run(60, [&] { fails(); }), 5);
+}
+
+TEST_F(TwoHosts, OneClientsFailuresAtTheOtherGatewayMustLastTwoMinutes) {
+  clients = 1;
+  EXPECT_NEAR(run(300, [&] { fails(); }), 124, 3);
 }
 
 TEST_F(TwoHosts, ARepeatedReportAddsNoFailure) {
