@@ -41,6 +41,21 @@ void add_other_devices(const PartProcesses::State& state, core::GpuUseSum& sum) 
   if (devices.other_device) sum.add_unused(GpuUse::Unknown);
 }
 
+/// Parts may have networks of their own, so another part is known only by its port.
+void add_awaited_reply(const io::GroupUsage& usage, const NodeProcesses& processes,
+                       core::ProcessSample& sum) {
+  if (!usage.activity) return;
+  for (const auto& [port, reply] : usage.activity->awaited) {
+    const auto listens = [&](const auto& part) {
+      const io::GroupUsage& other = part->state().usage;
+      return &other != &usage && other.activity && other.activity->ports.contains(port);
+    };
+    if (sum.asked_at >= reply.asked_at || std::ranges::any_of(processes.parts(), listens)) continue;
+    sum.asked_at = reply.asked_at;
+    sum.asked_peer = reply.peer;
+  }
+}
+
 std::uint64_t bytes_off_gpus(const io::GroupUsage& usage, const Gpus& gpus) {
   const auto is_listed = [&](const std::vector<pid_t>& pids) {
     return gpus.use_of(pids, false) != GpuUse::NoGpu;
@@ -77,6 +92,7 @@ core::ProcessSample sum_of_parts(const NodeProcesses& processes, const Gpus& gpu
     sum.io = sum.io && io && readable ? std::optional(*sum.io + *io) : std::nullopt;
     if (usage.pids.empty()) continue;
     add_part_usage(usage, sum);
+    add_awaited_reply(usage, processes, sum);
     sum.off_gpu_bytes += bytes_off_gpus(usage, gpus);
     add_other_devices(state, gpu);
     sum.gpu_neighbour |= state.devices.drm_neighbour;

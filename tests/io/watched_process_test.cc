@@ -126,6 +126,35 @@ TEST(ProcessActivity, WhatComesInAtItsOwnPortIsNoDownload) {
   EXPECT_EQ(activity.loaded_bytes, 400U);
 }
 
+TEST(ProcessActivity, OnlyARequestWithoutAReplyToAnotherProcessIsAwaited) {
+  const Script script(
+      "import socket, time\n"
+      "own, remote = [socket.create_server(('127.0.0.1', 0)) for _ in range(2)]\n"
+      "inner, outer = [socket.create_connection(one.getsockname()) for one in (own, remote)]\n"
+      "peer = remote.accept()[0]\nremote.close()\ninner.send(b'?')\n"
+      "def carry(*pairs):\n"
+      "  for a, b in pairs: b.recv(a.send(b'.'))\n"
+      "  time.sleep(0.3)\n  step()\n"
+      "asks, replies = (outer, peer), (peer, outer)\n"
+      "carry()\ncarry(asks)\ncarry(asks)\ncarry(replies)\n"
+      "carry(asks, replies)\ncarry(asks, replies, asks)\n");
+  ActivityReader reader;
+  const auto asked_at = [&]() -> std::optional<core::Time> {
+    EXPECT_TRUE(script.at_step());
+    const auto awaited = reader.read({script.pid()}, 1, 0).awaited;
+    script.next();
+    if (awaited.empty()) return std::nullopt;
+    return awaited.begin()->second.asked_at;
+  };
+  EXPECT_FALSE(asked_at()) << "it has asked only itself";
+  const auto first = asked_at();
+  EXPECT_TRUE(first);
+  EXPECT_TRUE(asked_at() == first) << "to send more is no new request";
+  EXPECT_FALSE(asked_at());
+  EXPECT_FALSE(asked_at()) << "a quick reply, as of a database";
+  EXPECT_TRUE(asked_at()) << "a request at once after a reply";
+}
+
 TEST(ProcessGroup, MappedWeightsAreNoAnonymousMemory) {
   const Script script(
       "import mmap, tempfile\nfile = tempfile.TemporaryFile()\nfile.truncate(1 << 26)\n"

@@ -159,6 +159,12 @@ bool is_working(const State& state, const ServiceSpec& service, const NodeState&
          goes_by_steps(probe->options);
 }
 
+bool awaits_reply(const State& state, const NodeState& node) {
+  if (state.level < kGateAwaitedReply) return false;
+  const ActivityReport activity = activity_of(state, node);
+  return activity.is == Activity::Idle && activity.works && !activity.limit;
+}
+
 Patience patience_with(const State& state, const ServiceSpec& service, const NodeState& node) {
   // An observer needs a canary's timeout and a reading of the counters before it begins to count.
   constexpr Duration kCountsAfter = std::chrono::seconds(20);
@@ -225,7 +231,8 @@ Answer weigh_waiting(State& state, const ServiceSpec& service, const std::string
   const bool down = worst.verdict == Verdict::Down;
   const bool silent = down && worst.cause == Outcome::Timeout;
   const Pending pending = down ? pending_at(state, name) : Pending::Unknown;
-  if (!silent || activity_of(state, node).is == Activity::Progress || pending == Pending::Running) {
+  if (!silent || activity_of(state, node).is == Activity::Progress || pending == Pending::Running ||
+      awaits_reply(state, node)) {
     node.hung_at = kNever;
   } else if (node.hung_at == kNever) {
     node.hung_at = state.now + hang_after_of(service);

@@ -48,6 +48,8 @@ std::string proof_of_hang(const State& state, const ServiceSpec& service, const 
 /// Its host sees it work within the limit of its activity, and no `longest_prefill` of an operator
 /// overrules that. Below kGateActivity, only a compilation or a load is such work.
 bool is_working(const State& state, const ServiceSpec& service, const NodeState& node);
+/// Its idle processes await another server's reply, and no `hang_after` limits that wait.
+bool awaits_reply(const State& state, const NodeState& node);
 std::optional<Duration> longest_prefill_of(const ServiceSpec& service);
 Duration hang_after_of(const ServiceSpec& service);
 /// A time that the spec gives for a proof of a hang, and its key.

@@ -10,6 +10,7 @@
 
 #include "io/host/proc_files.h"
 #include "io/host/tcp_table.h"
+#include "io/loop/loop.h"
 
 namespace fettle::io {
 namespace {
@@ -56,28 +57,64 @@ bool add_socket_inodes(const std::string& process, std::set<std::uint64_t>& inod
   return !error;
 }
 
+/// What came last is too early to be more than a quick reply. The kernel's times are coarse.
+bool came_within_round_trip(const TcpConnection& one) {
+  return one.since_sent - one.since_received <= one.round_trip + std::chrono::milliseconds(10);
+}
+
+/// The connection has sent after all that it has received. Where both happened at once, the peer's
+/// delayed acknowledgement shows the order.
+bool has_sent_last(const TcpConnection& one) {
+  constexpr core::Duration kAckDelayMax = std::chrono::milliseconds(500);
+  if (one.received == 0 || one.since_sent < one.since_received) return true;
+  return came_within_round_trip(one) && one.since_acked < one.since_received &&
+         one.since_sent - one.since_acked <= one.round_trip + kAckDelayMax;
+}
+
+/// Notes a request that the outgoing connection may still wait for, and returns its time if that is
+/// certain. `earlier`: the previous result, if nothing has come since. It stays, so a connection
+/// that only ever sends, as for logs, does not look like a new request each time.
+std::optional<core::Time> note_request(const TcpConnection& one, std::optional<core::Time> earlier,
+                                       ProcessActivity& activity) {
+  constexpr std::uint16_t kHttpsPort = 443;
+  // The opening counts as one byte.
+  if (!one.is_open || one.sent <= 1 || one.unread > 0) return std::nullopt;
+  const bool is_certain = earlier || has_sent_last(one);
+  // TLS sends its session tickets, and HTTP/2 its settings, after the request has left.
+  if (!is_certain && !(one.remote_port == kHttpsPort && came_within_round_trip(one)))
+    return std::nullopt;
+  const core::Time asked_at =
+      earlier.value_or(Loop::now() - (one.received == 0 ? one.since_received : one.since_sent));
+  const AwaitedReply reply{one.remote, asked_at};
+  AwaitedReply& newest = activity.awaited.try_emplace(one.remote_port, reply).first->second;
+  if (asked_at > newest.asked_at) newest = reply;
+  return is_certain ? std::optional(asked_at) : std::nullopt;
+}
+
 }  // namespace
 
 /// Whatever comes in at a port of these processes is a client's, or their own. The rest is a
 /// download. The first reading knows no history, so it counts nothing.
 void ActivityReader::add_traffic(const std::vector<TcpConnection>& sockets,
                                  ProcessActivity& activity) {
-  std::set<std::uint64_t> ports;
   for (const TcpConnection& one : sockets) {
-    if (one.listens) ports.insert(one.local_port);
+    if (one.listens) activity.ports.insert(one.local_port);
   }
-  auto before = std::exchange(received_, {});
+  auto before = std::exchange(seen_, {});
   for (const TcpConnection& one : sockets) {
     if (one.listens) continue;
-    received_[one.inode] = one.received;
-    if (!read_bytes_) continue;
     const bool is_new = !before.contains(one.inode);
-    const std::uint64_t bytes = one.received - std::min(one.received, before[one.inode]);
-    if (ports.contains(one.local_port)) {
-      activity.client_bytes += bytes;
-      activity.new_clients += is_new ? 1 : 0;
-    } else if (!ports.contains(number_behind(one.remote.substr(one.remote.rfind(':')), ':'))) {
-      activity.loaded_bytes += bytes;
+    const Seen& earlier = before[one.inode];
+    const std::uint64_t bytes = one.received - std::min(one.received, earlier.received);
+    const std::uint64_t counted = read_bytes_ ? bytes : 0;
+    Seen& seen = seen_[one.inode];
+    seen.received = one.received;
+    if (activity.ports.contains(one.local_port)) {
+      activity.client_bytes += counted;
+      activity.new_clients += is_new && read_bytes_ ? 1 : 0;
+    } else if (!one.is_local || !activity.ports.contains(one.remote_port)) {
+      activity.loaded_bytes += counted;
+      seen.asked_at = note_request(one, bytes == 0 ? earlier.asked_at : std::nullopt, activity);
     }
   }
 }

@@ -38,9 +38,13 @@ TcpConnection connection_in(std::string_view body) {
   const std::string host = text.data();
   TcpConnection one;
   one.inode = socket.idiag_inode;
+  one.remote_port = ntohs(socket.id.idiag_dport);
   one.remote = (socket.idiag_family == AF_INET6 ? "[" + host + "]:" : host + ":") +
-               std::to_string(ntohs(socket.id.idiag_dport));
+               std::to_string(one.remote_port);
   one.local_port = ntohs(socket.id.idiag_sport);
+  one.is_local =
+      host.starts_with("127.") || std::ranges::equal(socket.id.idiag_src, socket.id.idiag_dst);
+  one.is_open = socket.idiag_state == TCP_ESTABLISHED;
   one.listens = socket.idiag_state == TCP_LISTEN;
   if (one.listens) {
     inet_ntop(socket.idiag_family, &socket.id.idiag_src, text.data(), text.size());
@@ -55,9 +59,12 @@ TcpConnection connection_in(std::string_view body) {
     if (attribute.nla_type == INET_DIAG_INFO) {
       // Offsets in the kernel's `tcp_info`, of which glibc declares only the beginning.
       constexpr std::size_t kLastSent = 44, kLastReceived = 52, kAcked = 120, kReceived = 128;
+      constexpr std::size_t kLastAcked = 56, kRoundTrip = 68;
       const std::string_view info = body.substr(0, attribute.nla_len).substr(sizeof(nlattr));
       one.since_sent = std::chrono::milliseconds(value_at<std::uint32_t>(info, kLastSent));
       one.since_received = std::chrono::milliseconds(value_at<std::uint32_t>(info, kLastReceived));
+      one.since_acked = std::chrono::milliseconds(value_at<std::uint32_t>(info, kLastAcked));
+      one.round_trip = std::chrono::microseconds(value_at<std::uint32_t>(info, kRoundTrip));
       one.sent = value_at<std::uint64_t>(info, kAcked);
       one.received = value_at<std::uint64_t>(info, kReceived);
     }

@@ -16,6 +16,9 @@ struct TcpConnection {
   std::uint64_t inode = 0;
   std::string remote;  // `10.0.0.1:80`, `[::1]:80`
   std::uint16_t local_port = 0;
+  std::uint16_t remote_port = 0;
+  bool is_local = false;  // the peer is in the same network namespace
+  bool is_open = false;   // in both directions
   bool listens = false;
   std::string listens_at;  // a listener's numeric address, without the port
   bool only_ipv6 = false;  // a listener has IPV6_V6ONLY
@@ -23,7 +26,9 @@ struct TcpConnection {
   std::uint64_t received = 0;
   std::uint64_t unread = 0;  // received, and not yet read by the owner
   core::Duration since_sent{0};
-  core::Duration since_received{0};
+  core::Duration since_received{0};  // or since it was opened, if nothing has come
+  core::Duration since_acked{0};
+  core::Duration round_trip{0};
 };
 
 /// Calls `take` for each socket that listens, is opening, open, or closed only by the peer. It

@@ -75,6 +75,11 @@ std::optional<AppliedLimit> NodeActivity::limit() const {
   const Activity is = life_.state;
   if (life_.hang == Hang::QueueStands)
     return AppliedLimit{HangLimit::Silence, settings_.hang_after};
+  if (awaits_reply()) {
+    return settings_.hang_after_is_set
+               ? std::optional(AppliedLimit{HangLimit::Silence, settings_.hang_after})
+               : std::nullopt;
+  }
   const bool rests = life_.hang == Hang::AtRest || is == Activity::Idle || is == Activity::Stopped;
   if (rests && !hangs_by_counters()) return rest_limit();
   if (!works() && !hangs_by_counters()) return std::nullopt;
@@ -190,11 +195,14 @@ void NodeActivity::enter_in_record(const Sample& sample) const {
   record_->counters.steps.host(sees_engine(), life_.wait.prepared + life_.wait.without_cpu);
 }
 
-/// A queue that stands at a busy node may be one long job, so without a hang it is only a warning.
+/// A queue that stands at a busy node may be one long job, and so may a wait for another server. So
+/// without a hang they are only a warning.
 void NodeActivity::add_hang(Sample& sample) const {
   const ActivityReport& report = life_.report;
   const bool at_rest = life_.hang == Hang::AtRest;
-  if (life_.hang == Hang::None || life_.hang == Hang::QueueStands) {
+  if (awaits_reply()) {
+    sample.detail = "it still awaits a reply from " + life_.awaited;
+  } else if (life_.hang == Hang::None || life_.hang == Hang::QueueStands) {
     sample.detail = "no job has left its queue for " + to_string(settings_.hang_after);
   } else if (at_rest && life_.queue.has_jobs(last().at) && report.is == Activity::Idle) {
     sample.detail = "its processes are idle while jobs wait in its queue";

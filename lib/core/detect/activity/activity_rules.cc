@@ -26,7 +26,7 @@ Activity NodeActivity::find_state() const {
 }
 
 NodeActivity::Hang NodeActivity::find_hang() const {
-  if (hangs_at_rest()) return Hang::AtRest;
+  if (rests_beyond(rest_limit())) return Hang::AtRest;
   // Signals confirms the longer limits of counters, as it does for a node on another host.
   const bool is_confirmed =
       life_.hang == Hang::CountersStand || counters_limit().row == HangLimit::Steps;
@@ -35,9 +35,9 @@ NodeActivity::Hang NodeActivity::find_hang() const {
   return Hang::None;
 }
 
-bool NodeActivity::hangs_at_rest() const {
+/// Work has waited at resting processes for the whole limit.
+bool NodeActivity::rests_beyond(const std::optional<AppliedLimit>& limit) const {
   const Time now = last().at;
-  const std::optional<AppliedLimit> limit = rest_limit();
   if (!limit || std::min(rests_for(), now - life_.progress_at) < limit->length) return false;
   if (life_.hang == Hang::AtRest) return now - life_.waited_at < WaitingWork::kEndsAfter;
   const Duration least =
@@ -46,6 +46,11 @@ bool NodeActivity::hangs_at_rest() const {
   const bool is_silent = health().is_silent && !gpu_rests();
   const Time since = std::min(life_.work.since(), is_silent ? health().fails_since : kNever);
   return since <= now - least && last().has_details && !life_.usage.works_slowly_since(since);
+}
+
+/// Nothing will end a wait for another server that would else be a hang by now.
+bool NodeActivity::reply_is_overdue() const {
+  return awaits_reply() && !settings_.hang_after_is_set && rests_beyond(usual_rest_limit());
 }
 
 bool NodeActivity::counters_are_overdue() const {
@@ -69,6 +74,7 @@ void NodeActivity::note_standstill() {
 
 bool NodeActivity::works() const {
   if (life_.hang != Hang::None) return false;
+  if (awaits_reply()) return !settings_.hang_after_is_set || time_left() > Duration{0};
   // The reading of the counters that confirms a hang comes just after the limit.
   const bool has_time = time_left() > (is_timed() ? -UsageMeter::kSampleLag : Duration{0});
   switch (life_.state) {
@@ -129,6 +135,14 @@ Duration NodeActivity::rests_for() const {
 
 /// Nothing: resting processes would prove nothing.
 std::optional<AppliedLimit> NodeActivity::rest_limit() const {
+  const std::optional<AppliedLimit> usual = usual_rest_limit();
+  if (!usual || !awaits_reply()) return usual;
+  if (!settings_.hang_after_is_set) return std::nullopt;
+  return AppliedLimit{HangLimit::Silence, settings_.hang_after};
+}
+
+/// The same for a node that awaits no reply.
+std::optional<AppliedLimit> NodeActivity::usual_rest_limit() const {
   const AppliedLimit idle{HangLimit::Idle, UsageMeter::kIdleFor};
   if (is_stopped()) return idle;
   if (!sees_server() || !last().port_open || !life_.usage.preparation().empty())

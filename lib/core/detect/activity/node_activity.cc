@@ -67,7 +67,7 @@ ActivityNeeds NodeActivity::read(Sample& sample) {
   add_part_report(sample);
   life_.start.describe(life_.usage, life_.served_at != kNever, sample);
   std::optional<Time> gpu_error_since;
-  if (life_.hang != Hang::None || queue_is_overdue()) {
+  if (life_.hang != Hang::None || queue_is_overdue() || reply_is_overdue()) {
     add_hang(sample);
   } else if (settings_.judges_work && !has_canary() && last().port_open) {
     gpu_error_since = errors_.read(
@@ -125,6 +125,7 @@ void NodeActivity::take(ProcessSample sample) {
   sample.requests_run |= spans_hosts_ && stands() && counters().has_certain_work();
   life_.work.take(sample, std::max(rests_for(), rests_here), is_engine);
   follow_wait(sample.at - before.at);
+  follow_awaited_reply();
   life_.start.take(life_.usage, before);
   decide();
   life_.worker.take(life_.usage, life_.state == Activity::Preparing);
@@ -217,6 +218,23 @@ void NodeActivity::follow_wait(Duration passed) {
   wait.without_cpu += without_cpu;
   wait.prepared += prepares ? had_cpu : Duration{0};
   if (!prepares) wait.clock.count(busy_row(), had_cpu);
+}
+
+/// Only a request that was sent for the waiting work explains a rest. A connection to another host
+/// may lead to one of the node's own parts, if it has any there.
+void NodeActivity::follow_awaited_reply() {
+  constexpr Duration kWaitShowsWithin = std::chrono::seconds(5);
+  const ProcessSample& sample = last();
+  const Time since = std::min({life_.wait.since, sample.work.waits_since, health().fails_since});
+  if (since != kNever && !sample.has_details) return;
+  // The job that runs may be far older than those in the queue.
+  const Duration lead = life_.queue.has_jobs(sample.at) ? settings_.hang_after : kWaitShowsWithin;
+  const bool may_await = !has_canary() && !counters().exist() && !spans_hosts_ && !is_stopped() &&
+                         life_.usage.idle_for() >= UsageMeter::kSampleLag;
+  const bool awaits = may_await && since != kNever && sample.asked_at >= since - lead;
+  // The job goes on, and has its limits anew.
+  if (awaits_reply() && !awaits && since != kNever) life_.progress_at = sample.at;
+  life_.awaited = awaits ? sample.asked_peer : "";
 }
 
 const CounterRecord& NodeActivity::counters() const {

@@ -22,6 +22,9 @@
 //   QueueStands    Preparing, Computing, Spinning   its queue stands for the operator's
 //   `hang_after`
 //
+// A node without counters or a canary may rest because it awaits another server's reply. It then
+// counts as working, and after its limit as a warning. Only the operator's `hang_after` ends that.
+//
 // Of a node with parts, the head's host adds the activity that the workers' hosts report. Those
 // confirm no hang but that of a stopped process.
 //
@@ -102,6 +105,7 @@ class NodeActivity {
     Time progress_at;              // its newest progress came after this
     Time waited_at;                // when work last waited
     Time remote_data_at;           // it last received something on a connection that it had opened
+    std::string awaited;  // the peer whose reply its resting processes await; empty: there is none
     bool has_rested = false;       // with an open port, so a wrapper's start-up is over
     bool hung_while_busy = false;  // and it has made no progress since
 
@@ -120,6 +124,7 @@ class NodeActivity {
   void follow_host(const ProcessSample& sample, const ProcessSample& before);
   void follow_progress(const ProcessSample& sample);
   void follow_wait(Duration passed);
+  void follow_awaited_reply();
   [[nodiscard]] Time work_waits_since() const;
 
   // Deciding, in activity_rules.cc.
@@ -127,7 +132,8 @@ class NodeActivity {
   void note_standstill();
   [[nodiscard]] Activity find_state() const;
   [[nodiscard]] Hang find_hang() const;
-  [[nodiscard]] bool hangs_at_rest() const;
+  [[nodiscard]] bool rests_beyond(const std::optional<AppliedLimit>& limit) const;
+  [[nodiscard]] bool reply_is_overdue() const;
   [[nodiscard]] bool counters_are_overdue() const;
   [[nodiscard]] bool queue_is_overdue() const;
   [[nodiscard]] bool works() const;
@@ -137,6 +143,7 @@ class NodeActivity {
   [[nodiscard]] bool is_timed() const;
   [[nodiscard]] Duration rests_for() const;
   [[nodiscard]] std::optional<AppliedLimit> rest_limit() const;
+  [[nodiscard]] std::optional<AppliedLimit> usual_rest_limit() const;
   [[nodiscard]] HangLimit busy_row() const;
   [[nodiscard]] HangClock::Patience patience() const;
   [[nodiscard]] Duration time_left() const;
@@ -159,6 +166,7 @@ class NodeActivity {
   /// Empty if no probe of them has a part in the verdict.
   [[nodiscard]] const CounterRecord& counters() const;
   [[nodiscard]] AppliedLimit counters_limit() const;
+  [[nodiscard]] bool awaits_reply() const { return !life_.awaited.empty(); }
   [[nodiscard]] bool judges_work() const { return settings_.judges_work || !queues_.empty(); }
   [[nodiscard]] bool knows_all_parts() const {
     return !spans_hosts_ || record_->parts.is_complete();

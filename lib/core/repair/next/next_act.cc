@@ -244,6 +244,12 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
 /// It may be writing a long response, or compiling.
 NextAct of_stall(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
+  if (awaits_reply(state, node)) {
+    return none(
+        "It awaits a reply from another server, so Fettle does not restart it. Check that server, "
+        "or set `hang_after`.",
+        "hang_after");
+  }
   Patience patience = patience_with(state, service, node);
   const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
   const Time since =

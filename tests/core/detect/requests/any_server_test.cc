@@ -56,6 +56,11 @@ struct Server : Engine {
     }
     return sample.outcome;
   }
+  /// Its processes have sent a request to another server then.
+  void asks(Time at) {
+    now.asked_at = at;
+    now.asked_peer = "10.0.0.7:443";
+  }
   void has_jobs(double jobs) {
     rule.probed({FaultClass::Service, From::Each},
                 {.probe = "jobs", .at = now.at, .readings = {{"n", jobs}}}, Outcome::Pass);
@@ -246,6 +251,43 @@ TEST(WaitingRequests, ProveNothingAtAWrapperOrWhileARemoteServiceSendsData) {
   wrapper.rule.watch({.hangs = {.has_canary = false, .judges_work = true}});
   wrapper.now.work.waits_since = wrapper.now.at;
   EXPECT_EQ(wrapper.run(600, kIdle), 0);
+}
+
+TEST(AwaitedReply, IsAWarningAndTheJobHasItsLimitAnewAfterIt) {
+  Server server;
+  server.waits();
+  server.asks(server.now.at);
+  server.run(119, kIdle);
+  EXPECT_EQ(server.sample.outcome, Outcome::Pass);
+  EXPECT_EQ(server.run(3600, kIdle), 0);
+  EXPECT_EQ(server.sample.outcome, Outcome::Warned);
+  EXPECT_TRUE(server.sample.detail.starts_with("it still awaits a reply from 10.0.0.7:443. If"));
+  EXPECT_EQ(server.rule.report().is, Activity::Idle);
+  EXPECT_TRUE(server.rule.report().works);
+  EXPECT_FALSE(server.rule.report().limit);
+  server.now.asked_at.reset();
+  EXPECT_EQ(server.run(600, kIdle), 121);
+}
+
+TEST(AwaitedReply, IsAHangAfterTheOperatorsHangAfter) {
+  Server server;
+  server.rule.watch({.hangs = {minutes(4), false, true, true}});
+  server.waits();
+  server.asks(server.now.at);
+  EXPECT_EQ(server.run(600, kIdle), 241);
+}
+
+TEST(AwaitedReply, ExcusesNoWorkThatCameLaterAndNoNodeWithACanary) {
+  Server later;
+  later.asks(later.now.at - seconds(20));
+  later.waits();
+  EXPECT_EQ(later.run(600, kIdle), 121);
+
+  Server probed(kIdle, true);
+  probed.rule.probed(kCanary, {.at = probed.now.at}, Outcome::Pass);
+  probed.waits();
+  probed.asks(probed.now.at);
+  EXPECT_EQ(probed.run(600, kIdle), 121);
 }
 
 // A real Gradio uses 95 ms a second without work, and up to 140 ms while 30 jobs wait.
