@@ -67,6 +67,8 @@ ResultCheck::ResultCheck(const core::ProbeSpec& spec, CanaryClient& client, cons
     : client_(client),
       node_(node),
       yields_(core::canary_yields(spec)),
+      depth_is_set_(spec.options.contains("depth.interval") ||
+                    spec.options.contains("depth.tokens_per_hour")),
       depth_(depth_settings(spec.options)) {}
 
 /// It has no baseline yet, or users' responses have looked unusual since its last comparison.
@@ -262,13 +264,16 @@ bool ResultCheck::has_room() const {
 }
 
 /// Within what the service's first node has borne, and what users have sent if the engines tell it.
+/// A long prompt may crash an engine, so an only node gets no untried length unasked.
 std::int64_t ResultCheck::depth_limit() const {
   std::optional<std::int64_t> users = node_.record().prompt_tokens;
-  for (const ServiceMemory::Peer& peer : node_.peers()) {
+  const std::vector<ServiceMemory::Peer> peers = node_.peers();
+  for (const ServiceMemory::Peer& peer : peers) {
     users = std::max(users, peer.record->prompt_tokens);
   }
   const std::int64_t limit = users.value_or(std::numeric_limits<std::int64_t>::max());
-  return hints_.goes_first ? limit : std::min<std::int64_t>(limit, hints_.cleared_tokens);
+  const bool may_try = hints_.goes_first && (users || !peers.empty() || depth_is_set_);
+  return may_try ? limit : std::min<std::int64_t>(limit, hints_.cleared_tokens);
 }
 
 void ResultCheck::begin_depth() {

@@ -103,6 +103,7 @@ class ResultCheck {
   core::Duration fastest_comparison_ = core::Duration::max();
   core::Duration fastest_canary_ = core::Duration::max();
 
+  bool depth_is_set_;  // the operator has asked for the depth check
   core::DepthCheck depth_;
   std::string depth_model_;
   std::optional<core::Duration> token_time_;  // in which that model reads a token of the canary

@@ -322,6 +322,21 @@ TEST_F(ResultCheckTest, ALongPromptStaysWithinWhatTheFirstNodeHasBorneAndUsersHa
   EXPECT_EQ(tried, 500U);
 }
 
+TEST_F(ResultCheckTest, AnOnlyNodeGetsAnUntriedLengthOnlyIfTheOperatorAsks) {
+  agreement_.cleared_tokens = 0;
+  agreement_.goes_first = true;
+  for (const bool is_set : {false, true}) {
+    nodes_.clear();
+    agreement_.references.clear();
+    options_.clear();
+    if (is_set) options_["depth.tokens_per_hour"] = std::int64_t{65'536};
+    Node& one = known("llamacpp");
+    EXPECT_EQ(probe(one).agreement.tried_tokens > 0, is_set);
+    const auto peer = context_.memory->join("chat", "peer");
+    EXPECT_GT(probe(one).agreement.tried_tokens, 0U);
+  }
+}
+
 TEST_F(ResultCheckTest, MaintenanceEndsACanaryThatIsUnderWay) {
   Node& one = known("llamacpp");
   ++agreement_.round;
