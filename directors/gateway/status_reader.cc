@@ -71,7 +71,8 @@ core::RequestsLook look_of_attempts(const std::vector<gateway::RunningAttempt>& 
                             .looks_wrong = attempt.looks_wrong,
                             .request = attempt.request.value_or(""),
                             .client = printable(attempt.client.value_or("")),
-                            .target = attempt.target.value_or(0)});
+                            .target = attempt.target.value_or(0),
+                            .load_options = attempt.load_options.value_or("")});
   }
   return look;
 }
@@ -184,6 +185,7 @@ core::EndedRequest ended_request_of(const gateway::AttemptReport& report, std::u
   request.looks_wrong = report.looks_wrong;
   request.tokens = report.tokens;
   request.text = report.text;
+  request.load_options = report.load_options.value_or("");
   return request;
 }
 

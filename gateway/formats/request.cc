@@ -114,10 +114,28 @@ bool server_runs_a_tool(spans::Scanner& scan, Pauses& pauses) {
   return runs;
 }
 
+/// Only numbers and flags are copied, so the result has no user's text.
+std::optional<std::string> load_options_in(spans::Scanner& scan) {
+  std::string found = "{}";
+  scan.members([&](std::string_view key) {
+    if (!is_one_of(key, {"num_batch", "num_gpu", "num_thread", "main_gpu", "use_mmap"})) return;
+    const std::string name(key);
+    const std::string_view value = scan.value();
+    if (const auto number = spans::integer_of(value)) {
+      found = spans::with_member(found, name, std::to_string(*number));
+    } else if (value == "true" || value == "false") {
+      found = spans::with_member(found, name, value);
+    }
+  });
+  return found == "{}" ? std::nullopt : std::optional(found);
+}
+
 void read_option(std::string_view key, spans::Scanner& scan, RequestFacts& facts, Pauses& pauses) {
   if (key == "stream") {
     const std::string_view value = scan.value();
     if (value != "null") pauses.unstreamed = value != "true";
+  } else if (key == "options") {
+    facts.load_options = load_options_in(scan);
   } else if (key == "include_reasoning") {
     pauses.holds_output |= scan.value() == "false";
   } else if (key == "background") {  // for images it is a word such as "transparent"

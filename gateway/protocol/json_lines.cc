@@ -127,7 +127,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("first_token_us", v.first_token), f("client_paced", v.client_paced);
   f("due", v.due), f("model", v.model), f("prepares", v.prepares);
   f("looks_wrong", v.looks_wrong), f("request", v.request), f("client", v.client);
-  f("target", v.target);
+  f("target", v.target), f("load_options", v.load_options);
 }
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
@@ -149,7 +149,7 @@ void each(Is<AttemptReport> auto& v, auto&& f) {
   f("inference", v.inference), f("status", v.status), f("streamed", v.streamed);
   f("took_us", v.took), f("first_token_us", v.first_token), f("progress", v.progress);
   f("due", v.due), f("model", v.model), f("looks_wrong", v.looks_wrong), f("tokens", v.tokens);
-  f("text", v.text), f("remote", v.remote);
+  f("text", v.text), f("remote", v.remote), f("load_options", v.load_options);
 }
 void each(Is<RescueReport> auto& v, auto&& f) {
   f("service", v.service), f("server", v.server), each(v.origin, f), f("result", v.result);

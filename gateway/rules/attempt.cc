@@ -158,7 +158,8 @@ RunningAttempt Attempt::running(Time now) const {
           .due = report_.due,
           .model = report_.model,
           .prepares = needs_preparing,
-          .looks_wrong = report_.looks_wrong};
+          .looks_wrong = report_.looks_wrong,
+          .load_options = report_.load_options};
 }
 
 void Attempt::connected() { exchange_.connected(*this); }

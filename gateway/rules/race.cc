@@ -152,7 +152,8 @@ Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& orig
       .inference = is_inference && !is_remote_,
       .due = may_load ? std::min(request_.facts.due, TokensDue::AfterFirst) : request_.facts.due,
       .model = stable_hash(request_.facts.model),
-      .remote = is_remote_};
+      .remote = is_remote_,
+      .load_options = request_.facts.load_options};
   const auto plan = Estimate(service_.pool.servers, demand_, outside.now()).plan_at(*choice.server);
   Attempt& attempt = *attempts_.emplace_back(std::make_unique<Attempt>(
       exchange, choice.server, service_.next_attempt_id(), report, plan, outside));

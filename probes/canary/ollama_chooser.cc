@@ -283,8 +283,18 @@ void OllamaChooser::ask_at_trained_context(const RunningModel& model) {
   settle();
 }
 
+/// A loaded model is asked with its users' options, unless the spec has others. A load does without
+/// them, because they may be what made it fail.
 void OllamaChooser::settle() {
   last_ = choice_;
+  const core::UsersSay users = node_.users();
+  for (const auto& [model, text] : users.activity.load_options) {
+    if (choice_.loads || !core::names_model(model, choice_.model)) continue;
+    nlohmann::json options = parse_json(text);
+    if (!options.is_object()) continue;
+    options.update(choice_.load_options);
+    choice_.load_options = std::move(options);
+  }
   chosen_(choice_);
 }
 

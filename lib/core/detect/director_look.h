@@ -67,6 +67,7 @@ struct RequestLook {
   std::string request{};     // its X-Request-Id. Both are told only after kUnservedAfter
   std::string client{};
   std::uint64_t target = 0;  // a hash of its method and path, unless that is an API for text
+  std::string load_options{};  // with which it makes Ollama load the model, as JSON; empty: none
 };
 
 struct RequestsLook {

@@ -66,6 +66,7 @@ struct EndedRequest {
   bool looks_wrong = false;  // of an attempt: its text ended in a loop, or its stream had none
   std::uint64_t tokens = 0;  // of an attempt that was no stream; 0: not known
   TextKind text = TextKind::Unknown;
+  std::string load_options{};  // as in RequestLook
 };
 
 /// What became of a request that the gateway had to rescue.

@@ -200,5 +200,7 @@ inline constexpr std::uint32_t kGateUnwatchedUnits = 8;
 inline constexpr std::uint32_t kGateLoneGateway = 8;
 /// A stop gets its unit's own timeout, and a slow one alerts (repair/stops/slow_stop.h).
 inline constexpr std::uint32_t kGateSlowStops = 8;
+/// No timer makes a hang of a node that awaits another server's reply (health/hangs.h).
+inline constexpr std::uint32_t kGateAwaitedReply = 8;
 
 }  // namespace fettle::core

@@ -16,6 +16,9 @@ void ResponseWatch::polled(std::uint64_t running, std::span<const RequestLook* c
   if (at - wrong_counted_at_ >= kLoopCountsEvery && loop != list.end())
     count_wrong((*loop)->model, at);
 
+  for (const RequestLook* request : list) {
+    if (request->speaks) note_load_options(request->model, request->load_options);
+  }
   activity_.next_model.reset();
   if (list.empty()) return;
   const RequestLook& first = *std::ranges::max(list, {}, &RequestLook::age);
@@ -41,7 +44,11 @@ void ResponseWatch::ended(const EndedRequest& request, Time at) {
   if (failed || starved) activity_.trouble = {at, request.model};
   if (request.looks_wrong) count_wrong(request.model, at);
   take_text(request, at);
+  // Ollama may have refused those very options.
+  if (!request.load_options.empty() && (failed || request.ending == Ending::Refused))
+    note_load_options(request.model, "");
   if (request.ending != Ending::Whole) return;
+  if (request.speaks) note_load_options(request.model, request.load_options);
   if (!request.looks_wrong) wrong_in_a_row_ = 0;
   served_model_ = request.model;
   served_began_ = at - request.took;
@@ -97,6 +104,15 @@ void ResponseWatch::canary_passed(const Sample& canary) {
 void ResponseWatch::doubt(std::uint64_t model, Time at) {
   activity_.doubted_at = at;
   activity_.trouble = {at, model};
+}
+
+void ResponseWatch::note_load_options(std::uint64_t model, const std::string& options) {
+  constexpr std::size_t kModelsMax = 16;
+  auto& known = activity_.load_options;
+  known.erase(model);
+  if (options.empty()) return;
+  if (known.size() == kModelsMax) known.erase(known.begin());
+  known[model] = options;
 }
 
 void ResponseWatch::take_text(const EndedRequest& request, Time at) {

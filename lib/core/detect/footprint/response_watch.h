@@ -51,6 +51,7 @@ class ResponseWatch {
   };
 
   void count_wrong(std::uint64_t model, Time at);
+  void note_load_options(std::uint64_t model, const std::string& options);
   void take_text(const EndedRequest& request, Time at);
   void doubt(std::uint64_t model, Time at);
   void forget_old_doubts(Time at);

@@ -1,6 +1,7 @@
 // UsersSay: what the request judge tells the probes of a node.
 #pragma once
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -42,6 +43,8 @@ struct UserActivity {
   bool is_compared = false;  // a rollout measures how fast the node serves them
   ModelTrouble trouble{};    // any that a canary can check
   ModelTrouble unlike{};     // responses looked unlike the earlier ones
+  /// By the hash of a model: RequestLook::load_options of its newest request, if that had any.
+  std::map<std::uint64_t, std::string> load_options{};
   Time wordless_at{};        // they did so by having no words, and not by another script
 };
 
