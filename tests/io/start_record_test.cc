@@ -1,10 +1,15 @@
 // The record of a good start, and what it shows once a later start fails.
 #include <gtest/gtest.h>
+#include <spawn.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 
+#include "io/host/engine_flags.h"
 #include "io/host/start_reader.h"
 #include "io/loop/files.h"
 #include "tests/store/temp_folder.h"
@@ -45,6 +50,25 @@ class GoodStart : public testing::Test {
 };
 
 }  // namespace
+
+TEST_F(GoodStart, AReplacedModelChangesTheHashOfTheEnginesFlags) {
+  std::array<std::string, 6> words{"tail", "-qf", "--", "/dev/null", "-m", write("m.gguf", "")};
+  std::vector<char*> argv;
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  pid_t pid = 0;
+  ASSERT_EQ(posix_spawnp(&pid, "tail", nullptr, nullptr, argv.data(), environ), 0);
+  std::optional<EngineFlags> before;
+  for (int i = 0; i < 10'000 && !(before = read_engine_flags(pid, {})); ++i) usleep(1000);
+  const auto program = [&] { return read_engine_flags(pid, {}).value_or(EngineFlags{}).program; };
+  const std::uint64_t first = program();
+  EXPECT_EQ(program(), first);
+  std::filesystem::last_write_time(
+      words.back(), std::filesystem::last_write_time(words.back()) + std::chrono::hours(1));
+  EXPECT_NE(program(), first);
+  kill(pid, SIGKILL);
+  waitpid(pid, nullptr, 0);
+}
 
 TEST_F(GoodStart, NamesEachChangeOfTheHost) {
   serve();
