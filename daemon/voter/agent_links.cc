@@ -51,6 +51,7 @@ void Links::take_agent(std::uint64_t id, const wire::Hello& hello) {
   in.level = hello.facts.level;
   in.heard = io::Loop::now();
   ++agent_handshakes_;
+  ++agent_changes_;
   agents_.emplace(name, id);
   in.stream->write(pack(events_.hello()));
   log::info("agent.up agent=" + name);
@@ -83,6 +84,7 @@ void Links::forget_agent(std::uint64_t id, const Incoming& in) {
   const auto found = agents_.find(in.peer);
   if (found == agents_.end() || found->second != id) return;
   agents_.erase(found);
+  ++agent_changes_;
   log::info("agent.down agent=" + in.peer);
   events_.on_agent_down(in.peer);
 }
@@ -113,6 +115,26 @@ void Links::drop_silent_agents(core::Time now) {
     const core::Duration silence = now - in_.at(agents_.at(name))->heard;
     if (silence > kAgentSilenceMax) drop_agent(name, "silent for " + core::to_string(silence));
   }
+}
+
+/// An agent has links to only two voters, so the others learn its address from those.
+void Links::share_agent_sources(Outgoing& out) {
+  if (!out.up || out.hello->facts.level < core::kGateClosedPorts) return;
+  if (std::exchange(out.agent_changes, agent_changes_) == agent_changes_) return;
+  wire::AgentSources own;
+  for (const auto& [name, id] : agents_) own.ips[name] = in_.at(id)->ip;
+  send(out.peer.name, own);
+}
+
+std::map<std::string, std::set<std::string>> Links::sources() const {
+  std::map<std::string, std::set<std::string>> all;
+  for (const auto& [id, in] : in_) {
+    if (in->peer.empty() || in->refused) continue;
+    all[in->peer].insert(in->ip);
+    for (const auto& [agent, ip] : in->its_agents.ips) all[agent].insert(ip);
+  }
+  for (auto& [name, ips] : all) ips.erase("");
+  return all;
 }
 
 }  // namespace fettle::daemon

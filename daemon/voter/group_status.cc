@@ -20,6 +20,12 @@ void note_level(const core::State& state, api::GroupStatus& status) {
                          std::to_string(core::kEngineLevel) + ": " + *why);
 }
 
+void add_sources(const Links& links, api::GroupStatus& status) {
+  auto sources = links.sources();
+  for (api::MemberStatus& one : status.members)
+    one.connects_from.assign(sources[one.name].begin(), sources[one.name].end());
+}
+
 }  // namespace
 
 std::int64_t Group::stale_ms() const {
@@ -77,6 +83,7 @@ api::GroupStatus Group::status() const {
                               .state = state.lost.contains(name) ? "lost" : "live",
                               .version = facts.version});
   }
+  if (links_ != nullptr) add_sources(*links_, status);
   if (std::string note = outdated_.note(io::Loop::now()); !note.empty())
     status.notes.push_back(std::move(note));
   if (raft.leader().empty())

@@ -220,6 +220,7 @@ void Links::reply(Outgoing& out, std::string_view payload) {
   if (same == out_.end() || same->second.get() != &out) return;  // its peer has moved: set_peers
   out.hello = *hello;
   out.up = true;
+  out.agent_changes = 0;
   out.evidence_tries = 0;
   out.delay = kReconnectMin;
   log::info("link.up peer=" + out.peer.name);
@@ -337,6 +338,7 @@ bool Links::payload(std::uint64_t id, std::string_view payload) {
   }
   if (in.peer.empty()) {
     strangers_.erase(in.stream->peer_name());
+    in.ip = in.stream->peer_ip();
     const Status taken = take_hello(id, *frame);
     if (!taken) refuse(id, taken.error());
     return taken.has_value();
@@ -346,6 +348,8 @@ bool Links::payload(std::uint64_t id, std::string_view payload) {
   }
   if (in.agent) {
     agent_frame(id, std::move(*frame));
+  } else if (auto* agents = std::get_if<wire::AgentSources>(&*frame)) {
+    in.its_agents = std::move(*agents);
   } else {
     events_.on_frame(in.peer, std::move(*frame));
   }
@@ -419,6 +423,7 @@ void Links::beat() {
       lost(*out, "silent for " + core::to_string(patience));
     } else if (out->up) {
       out->stream->write(pack(out->pings.next(now)));
+      share_agent_sources(*out);
     }
   }
   drop_silent_agents(now);

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -68,6 +69,8 @@ class Links final : public group::Network {
   void connect_all();
   /// Handshakes that ended well since the start, with agents.
   std::uint64_t agent_handshakes() const { return agent_handshakes_; }
+  /// By member: the IP addresses from which it connects to this voter, or as an agent to a peer.
+  std::map<std::string, std::set<std::string>> sources() const;
   /// For new connections; those that are open keep their own.
   void use(std::shared_ptr<io::TlsContext> tls) { tls_ = std::move(tls); }
 
@@ -99,6 +102,7 @@ class Links final : public group::Network {
     raft::RoundTrips round_trips;
     core::Time measured;  // the newest of them
     std::optional<wire::Hello> hello;
+    std::uint64_t agent_changes = 0;  // that it was sent on this connection
     explicit Outgoing(io::Loop& loop);
   };
   struct Incoming {
@@ -112,6 +116,8 @@ class Links final : public group::Network {
     core::Time heard;         // of an agent, or since the handshake of who has not said hello
     core::TimeShare time{kAgentShare, kAgentInAdvance};  // of an agent
     bool rests = false;                                  // it took more than that
+    std::string ip;                                      // after its hello
+    wire::AgentSources its_agents;                       // of a peer
     Incoming();
   };
 
@@ -143,6 +149,7 @@ class Links final : public group::Network {
   bool has_time(std::uint64_t id, core::Time began);
   void forget_agent(std::uint64_t id, const Incoming& in);
   void drop_silent_agents(core::Time now);
+  void share_agent_sources(Outgoing& out);
 
   io::Loop& loop_;
   std::shared_ptr<io::TlsContext> tls_;
@@ -159,6 +166,7 @@ class Links final : public group::Network {
   std::deque<std::uint64_t> waiting_turn_;       // their handshakes are held
   io::Timer turns_;
   std::uint64_t agent_handshakes_ = 0;
+  std::uint64_t agent_changes_ = 0;  // of `agents_`
   bool started_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -28,6 +28,7 @@ struct MemberStatus {
   std::string address;
   std::string version;
   std::optional<double> rtt_ms;
+  std::vector<std::string> connects_from{};  // the IP addresses of its open links, as far as known
 };
 
 struct GroupStatus {

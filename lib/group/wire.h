@@ -188,11 +188,15 @@ struct StateRead {
   std::string bytes;
   std::int64_t stale_ms = 0;
 };
+/// To another voter: by name, the IP address from which each of the sender's agents connects.
+struct AgentSources {
+  std::map<std::string, std::string> ips;
+};
 
 using Frame =
     std::variant<Hello, Raft, Report, Forward, Forwarded, Perform, Cancel, Answer, ReadIndex,
                  ReadIndexReply, Ping, Pong, Directors, Refused, ChangeMembers, HandOver, Led,
-                 Applied, Watches, AgentLinks, Relay, ReadState, StateRead, Hashed>;
+                 Applied, Watches, AgentLinks, Relay, ReadState, StateRead, Hashed, AgentSources>;
 
 template <typename Archive>
 void fields(Archive& ar, Hello& v) {
@@ -254,6 +258,10 @@ void fields(Archive& ar, Directors& v) {
 template <typename Archive>
 void fields(Archive& ar, Hashed& v) {
   ar(v.said);
+}
+template <typename Archive>
+void fields(Archive& ar, AgentSources& v) {
+  ar(v.ips);
 }
 template <typename Archive>
 void fields(Archive& ar, Ping& v) {

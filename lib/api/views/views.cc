@@ -116,6 +116,7 @@ ordered_json members_view(const Snapshot& snapshot) {
                     {"rtt_ms", or_null(member.rtt_ms)},
                     {"version", member.version},
                     {"address", member.address}});
+    if (!member.connects_from.empty()) list.back()["connects_from"] = member.connects_from;
     const auto lost = snapshot.state->lost.find(member.name);
     if (lost != snapshot.state->lost.end()) list.back()["lost_since"] = to_string(lost->second.at);
   }

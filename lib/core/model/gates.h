@@ -193,6 +193,9 @@ inline constexpr std::uint32_t kGateDiagnosis = 7;
 inline constexpr std::uint32_t kGatePlainAlerts = 7;
 
 // Level 8: not released yet.
+/// Voters share the addresses of their agents (wire::AgentSources), and a host that cannot close a
+/// moved engine's port alerts.
+inline constexpr std::uint32_t kGateClosedPorts = 8;
 /// A node whose unit runs without Fettle is in maintenance (repair/unwatched_units.h).
 inline constexpr std::uint32_t kGateUnwatchedUnits = 8;
 /// A gateway's crash is an incident (health/gateway_crashes.h), and a gateway knows which nodes may

@@ -195,7 +195,8 @@ void tell_lacks(Applying& ap) {
     add_containers(ap.state, name, needed);
     for (const auto& [thing, why] : facts.lacks) {
       const bool disk = ap.state.level >= kGateHostReports && thing == disk_key(name);
-      const bool matters = needed.contains(thing) || thing == behind_key(name) ||
+      const bool ports = ap.state.level >= kGateClosedPorts && thing == open_ports_key(name);
+      const bool matters = ports || needed.contains(thing) || thing == behind_key(name) ||
                            thing == certificate_key(name) || disk ||
                            (ap.state.level >= kGateOwnRepair && thing.starts_with(kOwnFreezeKey)) ||
                            (ap.state.level >= kGateTriggers && thing.starts_with(kTriggerKey));

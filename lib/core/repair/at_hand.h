@@ -27,6 +27,8 @@ inline std::string container_key(const std::string& member, const std::string& u
 }
 /// What a member lacks whose data directory is on a disk that is nearly full or read-only.
 inline std::string disk_key(const std::string& member) { return "disk/" + member; }
+/// What a member lacks that cannot close the ports of its moved engines.
+inline std::string open_ports_key(const std::string& member) { return "firewall/" + member; }
 
 /// Opens and closes the incidents by what the members lack now (MemberFacts::lacks), as far as the
 /// spec has them need it.

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -42,6 +43,7 @@ struct HostOffer {
   std::set<std::uint16_t> ports_in_use;  // on that host, other than by its gateway
   std::vector<OfferedWorker> workers;
   std::string part_of;  // the node of these workers; empty: it is sought
+  std::optional<Address> listen{};  // for its gateway, if the operator has named one
 };
 
 struct PlacedNode {
