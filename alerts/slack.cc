@@ -27,8 +27,10 @@ std::string slack_escaped(const std::string& text) {
 }
 
 Post slack_post(const core::Options& options, const Delivery& delivery) {
+  // Markup would change a text such as `__init__`, but an operator's template may use it.
+  const bool has_template = !core::text_option(options, "template").empty();
   return {R"({"text":)" + json_text(titled_text(options, delivery, kSlackBytesMax, slack_escaped)) +
-          "}"};
+          (has_template ? "}" : R"(,"mrkdwn":false})")};
 }
 
 }  // namespace

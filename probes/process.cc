@@ -192,18 +192,24 @@ class ProcessProbe final : public Probe {
   }
 
   void read_flags() {
-    const auto found = std::make_shared<std::optional<io::EngineFlags>>();
+    struct Flags {
+      std::optional<std::uint64_t> program;
+      bool sleeps = false;
+    };
+    const auto found = std::make_shared<Flags>();
     const auto& first = processes_->parts().front()->state().main;
     if (!first) return;
     const pid_t main = first->pid;
     flags_.emplace(context_.loop, "flags of " + node_.name())
         .start(
-            [found, main, all = processes_->pids()] { *found = io::read_engine_flags(main, all); },
+            [found, main, all = processes_->pids(), sleeps = context_.host->is_set_to_sleep] {
+              *found = {io::read_program_hash(main), sleeps && std::ranges::any_of(all, sleeps)};
+            },
             [this, found] {
-              if (!*found) return;
+              if (!found->program) return;
               NodeRecord& record = node_.record();
-              record.identify(record.program, (*found)->program);
-              record.sleeps = record.sleeps || (*found)->sleeps;
+              record.identify(record.program, *found->program);
+              record.sleeps = record.sleeps || found->sleeps;
             });
   }
 

@@ -8,7 +8,7 @@
 
 #include "base/text.h"
 #include "core/model/unit_name.h"
-#include "spec/engines.h"
+#include "spec/engine_settings.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -95,14 +95,11 @@ bool is_container_client(const Words& arguments) {
 }
 
 std::string key_source_in(const std::string& command, const Words& variables) {
-  const Words words = split(command, " =");
-  for (const char* name : {"--api-key", "--api-key-file"}) {
-    if (has(words, name)) return name;
-  }
-  for (const char* name : {"VLLM_API_KEY", "LLAMA_API_KEY", "API_KEY"}) {
-    if (has(variables, name)) return name;
-  }
-  return "";
+  const core::RunningCommand known{
+      .arguments = split(command, " ="),
+      .variable = [&](const std::string& name) { return has(variables, name) ? name : ""; },
+      .read_file = [](const std::string& /*path*/) { return std::string(); }};
+  return spec::EngineSettings::of(known).api_key().source;
 }
 
 std::map<std::string, core::Address> parse_listening(std::string_view table) {

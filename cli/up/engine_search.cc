@@ -4,14 +4,17 @@
 
 #include "base/text.h"
 #include "cli/setup/ask.h"
+#include "cli/setup/in_place.h"
 #include "cli/setup/look.h"
 #include "cli/setup/named_servers.h"
 #include "cli/up/engine_command.h"
-#include "io/host/engine_flags.h"
 #include "io/host/proc_files.h"
+#include "io/host/read_command.h"
 #include "io/host/watched_process.h"
 #include "io/loop/files.h"
 #include "io/loop/loop.h"
+#include "spec/engine_settings.h"
+#include "spec/part_roles.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -34,28 +37,38 @@ setup::Words environment_of(pid_t pid) {
   return setup::split(io::text_of_process(pid, "environ"), std::string_view("\0", 1));
 }
 
-/// The first key that an engine with these arguments and variables is given. Empty: none.
-std::string key_given_by(const setup::Words& arguments, const setup::Words& environment,
-                         const std::filesystem::path& folder) {
-  constexpr std::size_t kKeysBytesMax = 65536;
-  std::string keys = value_in_command(arguments, "--api-key");
-  const std::string file = value_in_command(arguments, "--api-key-file");
-  if (keys.empty() && !file.empty())
-    keys = io::read_file(folder / file, kKeysBytesMax).value_or("");
-  for (const char* name : {"VLLM_API_KEY", "LLAMA_API_KEY"}) {
-    if (keys.empty()) keys = value_in_command(environment, name);
-  }
-  return keys.substr(0, keys.find_first_of(",\r\n"));
+bool starts_chat_engine(const setup::Words& words) {
+  const auto starts_one = [](const std::string& program, const std::string& argument) {
+    const std::string engine = spec::engine_started_by(program, argument);
+    return !engine.empty() && !spec::profile_of(engine).judges_work;
+  };
+  return std::ranges::adjacent_find(words, starts_one) != words.end();
 }
 
-/// A process may overwrite its arguments and variables, so those of the command count too.
-std::string key_for(const Settings& settings, pid_t pid) {
+core::RunningCommand command_as_given(const Settings& settings) {
+  constexpr std::size_t kFileBytesMax = std::size_t{1} << 20U;
+  return {.arguments = settings.command,
+          .variable =
+              [&settings](const std::string& name) {
+                return value_in_command(settings.environment, name);
+              },
+          .read_file =
+              [&settings](const std::string& path) {
+                return io::read_file(std::filesystem::path(settings.folder) / path, kFileBytesMax)
+                    .value_or("");
+              }};
+}
+
+/// A process may overwrite its arguments and variables, and a script may add to them. So both the
+/// process and the command count, and the command comes first if it shows the engine.
+std::string key_for(const Settings& settings, const spec::Engines& engines, pid_t pid) {
   std::string key = setup::read_api_key(settings.api_key_file).value_or(settings.api_key);
-  if (key.empty()) {
-    key = key_given_by(io::arguments_of(pid), environment_of(pid),
-                       "/proc/" + std::to_string(pid) + "/cwd");
+  std::vector<core::RunningCommand> sources{io::read_command(pid), command_as_given(settings)};
+  if (starts_chat_engine(settings.command)) std::ranges::reverse(sources);
+  for (const core::RunningCommand& source : sources) {
+    if (key.empty()) key = spec::EngineSettings::of(source, engines).api_key().key;
   }
-  return key.empty() ? key_given_by(settings.command, settings.environment, settings.folder) : key;
+  return key;
 }
 
 auto unlikeliness(const FoundServer& found) {
@@ -80,8 +93,7 @@ bool is_set_to_sleep(const core::Address& numeric) {
   const std::vector<setup::Listener> all = setup::listeners_below(1);
   const setup::Listener* listener = setup::listener_at(all, numeric);
   if (listener == nullptr || listener->opener.empty()) return false;
-  const int pid = std::stoi(listener->opener);
-  return io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
+  return spec::EngineSettings::of(io::read_command(std::stoi(listener->opener))).sleeps();
 }
 
 /// A script may start other servers first, and a known engine may respond before it shows what it
@@ -89,6 +101,16 @@ bool is_set_to_sleep(const core::Address& numeric) {
 std::string EngineSearch::why_not_the_engine(const Server& server,
                                              const setup::Listener* listener) const {
   const setup::Identity& is = server.identity;
+  if (listener != nullptr) {
+    const auto role = spec::role_of(io::read_command(setup::pid_of("/" + listener->opener)));
+    if (role && role->kind != spec::PartRole::Kind::Server)
+      return "it is a worker, and serves no API (docs/guide/several-hosts.md)";
+    if (settings_.in_place && core::is_loopback(listener->address.host)) {
+      const Status fits =
+          setup::check_trust(spec::profile_of(is.engine), settings_.in_place->listen);
+      if (!fits) return fits.error().what.substr(0, fits.error().what.size() - 1);
+    }
+  }
   if (!is.has_own_api) return "";
   if (listener != nullptr && is.engine.empty() && is.health_path.empty() &&
       setup::names_chat_engine(listener->command))
@@ -96,15 +118,7 @@ std::string EngineSearch::why_not_the_engine(const Server& server,
   if (!settings_.urls.empty() && settings_.urls.front().address == server.address) return "";
   const std::string name_it = ". If it is the server, put its URL before the `--`";
   if (is.only_metrics) return "it has only metrics" + name_it;
-  const auto is_chat_engine = [](pid_t pid) {
-    const setup::Words words = io::arguments_of(pid);
-    const auto starts_one = [](const std::string& program, const std::string& argument) {
-      const std::string engine = spec::engine_started_by(program, argument);
-      return !engine.empty() && !spec::profile_of(engine).judges_work;
-    };
-    return std::ranges::adjacent_find(words, starts_one) != words.end();
-  };
-  return std::ranges::any_of(io::processes_below(guard_), is_chat_engine)
+  return std::ranges::any_of(io::processes_below(guard_), starts_chat_engine, io::arguments_of)
              ? "the command also starts a chat engine, which Fettle waits for" + name_it
              : "";
 }
@@ -112,10 +126,10 @@ std::string EngineSearch::why_not_the_engine(const Server& server,
 void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listener,
                        Asked& asked) const {
   const pid_t pid = listener == nullptr ? 0 : setup::pid_of("/" + listener->opener);
-  FoundServer found{.api_key = key_for(settings_, pid), .pid = pid};
+  const spec::Engines engines = settings_.engines();
+  FoundServer found{.api_key = key_for(settings_, engines, pid), .pid = pid};
   const setup::Servers one{{url.address, {.tls = url.https, .ca_file = settings_.tls_ca}}};
-  const setup::Reached reached =
-      setup::ask_servers(one, found.api_key, settings_.engines()).at(url.address);
+  const setup::Reached reached = setup::ask_servers(one, found.api_key, engines).at(url.address);
   Server& server = found.server;
   server = {settings_.engine_node, url.address, url.https, reached.identity, reached.numeric};
   Result<std::string> why = why_not_up(server);
@@ -129,7 +143,7 @@ void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listen
   server.is_exposed = listener != nullptr && !core::is_loopback(listener->address.host);
   // A descendant may have opened the port since the sockets were read.
   if (server.is_foreign && setup::read_listening("/proc/self") != sockets_) return;
-  server.sleeps = io::read_engine_flags(pid, {pid}).value_or(io::EngineFlags{}).sleeps;
+  server.sleeps = spec::EngineSettings::of(io::read_command(pid)).sleeps();
   found.gpu_request = gpu_request_in(io::arguments_of(pid), environment_of(pid));
   found.holds_gpu =
       may_hold_gpu(pid) || std::ranges::any_of(io::processes_below(pid), may_hold_gpu);

@@ -18,6 +18,7 @@
 #include "io/loop/service.h"
 #include "probes/host/gpus.h"
 #include "probes/slots/replace_runner.h"
+#include "spec/engine_settings.h"
 #include "spec/parse.h"
 #include "spec/part_roles.h"
 
@@ -106,6 +107,9 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       if (auto role = spec::role_of(io::read_command(pid))) roles.push_back(std::move(*role));
     }
     return spec::unlisted_parts(roles, listed);
+  };
+  host_.is_set_to_sleep = [](int pid) {
+    return spec::EngineSettings::of(io::read_command(pid)).sleeps();
   };
   performer_.ask_before_acting(std::bind_front(&UnitReports::instead_of, &units_));
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));

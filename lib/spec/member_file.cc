@@ -364,6 +364,9 @@ std::string take_own_name(Reader& reader, const std::string& host_name) {
   std::string name = reader.text_or("name", host_name);
   if (name.size() > kNameBytesMax && reader.has("name")) {
     reader.wrong(*reader.take("name"), "name", "it is too long", "at most 253 bytes");
+  } else if (!is_name(name) && !host_name.starts_with(name)) {  // setup writes the host's own
+    reader.wrong(*reader.take("name"), "name", "'" + shown(name) + "' is not a valid name",
+                 "at most 63 ASCII letters, digits, `.`, `_` and `-`");
   }
   return name;
 }

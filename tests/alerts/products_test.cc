@@ -101,6 +101,12 @@ TEST_F(Products, NobodyElsesWordsCanCallPeople) {
             "chat-a is down: \"refused\" <at user_id=\"all\"> & < @all>");
 }
 
+TEST_F(Products, SlackFormatsOnlyATemplate) {
+  EXPECT_EQ(body_of("slack", down_)["mrkdwn"], false);
+  const core::Options options{{"template", "*${service}*"}};
+  EXPECT_FALSE(body_of("slack", down_, options).contains("mrkdwn"));
+}
+
 TEST_F(Products, TheTemplatesOwnWordsCan) {
   const core::Options options{{"template", "<!channel> ${severity} in ${service}: ${text}"}};
   EXPECT_EQ(body_of("slack", over_, options)["text"],

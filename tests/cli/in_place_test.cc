@@ -16,6 +16,16 @@ engines:
   - {name: tts, commands: [tts], port: {flags: [-p]}, probes: [{name: port, kind: tcp}]}
 )";
 
+const std::map<std::string, std::string> kFiles{
+    {"a.yaml", "host: \"10.0.0.1\"\nx:\n  port: 1\nport: 81 # ours\n"},
+    {"grpc.yaml", "grpc: True\n"},
+    {"http.yaml", "grpc: false\nheadless: false\n"},
+    {"keys", "# ours\nsecret\n"},
+    {"no-keys", "# none yet\n"},
+    {"/open/.config/llama.cpp/config.ini",
+     "port = 8080 ; ours\r\n[*]\nport = 1\nLLAMA_ARG_HOST=0.0.0.0\n[big]\nhost = 10.0.0.9\n"},
+    {"/tools/llama.cpp/config.ini", "agent = true\nhost = 0.0.0.0\n"}};
+
 /// `line` is as in a shell, with its variables first.
 Result<InPlace> plan_of(const std::string& line, const std::string& listen = "", bool ipv6 = true) {
   InPlaceHost host{
@@ -25,9 +35,7 @@ Result<InPlace> plan_of(const std::string& line, const std::string& listen = "",
             return name == "localhost" ? Words{"::1", "127.0.0.1"} : Words{};
           },
       .read_file =
-          [](const std::string& path) {
-            return path == "a.yaml" ? "host: \"10.0.0.1\"\nx:\n  port: 1\nport: 81 # ours\n" : "";
-          },
+          [](const std::string& path) { return kFiles.contains(path) ? kFiles.at(path) : ""; },
       .output_of =
           [](const Words& command) {
             const bool helps = command == Words{"llama", "serve", "--help"};
@@ -69,6 +77,10 @@ TEST(InPlace, TheGatewayGetsTheAddressesThatTheEngineWouldBind) {
       {"HOSTNAME=localhost text-embeddings-router", "0.0.0.0:3000"},
       {"HOSTNAME=10.0.0.1 text-embeddings-router", "10.0.0.1:3000"},
       {"llama serve --host localhost", "[::1]:9931"},
+      {"HOME=/open llama-server", "0.0.0.0:8080"},
+      {"HOME=/open LLAMA_ARG_HOST=10.0.0.1 llama service run --port 2", "10.0.0.1:2"},
+      {"vllm serve --config http.yaml", "0.0.0.0:8000"},
+      {"vllm serve m --nnodes 2 --node-rank 0", "0.0.0.0:8000"},
       {"sglang serve --disaggregation-mode null", "127.0.0.1:30000"},
       {"H=10.0.0.1 python ocr.py", "10.0.0.1:9400"},
       {"web", "127.0.0.1:8000"},
@@ -128,6 +140,16 @@ TEST(InPlace, WhatCannotBeMovedIsRefusedWithItsCause) {
       {"sglang serve --host ::", "only IPv6"},
       {"sglang serve --disaggregation-mode prefill", "with --disaggregation-mode=prefill"},
       {"vllm serve --uds /run/a", "with --uds"},
+      {"vllm serve --grpc", "with --grpc"},
+      {"vllm serve --config grpc.yaml", "with --grpc"},
+      {"SGLANG_GRPC_PORT=1 sglang serve", "with SGLANG_GRPC_PORT"},
+      {"llama serve --api-prefix /llm", "with --api-prefix"},
+      {"LLAMA_ARG_API_PREFIX=/llm llama serve", "with LLAMA_ARG_API_PREFIX"},
+      {"llama service start --port 1", "no known engine"},
+      {"uv run vllm serve m --headless", "several-hosts.md"},
+      {"python -m sglang.launch_server --nnodes 2 --node-rank=1", "several-hosts.md"},
+      {"nice ggml-rpc-server -p {port}", "several-hosts.md"},
+      {"./app --peer rpc-server", "no known engine"},
       {"vllm serve --ssl-certfile c", "HTTPS"},
       {"vllm serve --host nowhere", "`nowhere` has no address"},
       {"vllm serve --config b.yaml", "b.yaml cannot be read"}};
@@ -135,6 +157,34 @@ TEST(InPlace, WhatCannotBeMovedIsRefusedWithItsCause) {
     const auto plan = plan_of(line);
     EXPECT_TRUE(!plan && plan.error().what.contains(cause)) << line;
   }
+}
+
+TEST(InPlace, ToolsThatTheEngineWouldNotOpenStayClosed) {
+  for (const char* line :
+       {"llama serve --host 0.0.0.0 --tools all", "llama serve --host 127.0.0.1,10.0.0.1 -ag",
+        "LLAMA_ARG_MCP_SERVERS_CONFIG=m llama serve --host 0.0.0.0 --api-key ,",
+        "llama serve --host 0.0.0.0 --ui_mcp_proxy --api-key-file no-keys",
+        "XDG_CONFIG_HOME=/tools llama serve",
+        "XDG_CONFIG_HOME=/tools LLAMA_ARG_ALLOW_UNAUTHENTICATED_TOOLS=0 llama serve"}) {
+    const auto plan = plan_of(line);
+    EXPECT_TRUE(!plan && plan.error().code == Code::Refused &&
+                plan.error().what.contains("no API key"))
+        << line;
+  }
+  EXPECT_FALSE(plan_of("llama serve --tools all", "0.0.0.0:80"));
+  for (const char* line :
+       {"llama serve --tools all", "LLAMA_ARG_AGENT=0 llama serve --host 0.0.0.0",
+        "XDG_CONFIG_HOME=/tools LLAMA_API_KEY=k llama serve",
+        "XDG_CONFIG_HOME=/tools llama serve --api-key-file keys",
+        "XDG_CONFIG_HOME=/tools llama serve --allow-unauthenticated-tools"}) {
+    EXPECT_TRUE(plan_of(line)) << line;
+  }
+}
+
+TEST(InPlace, AnEngineThatTrustsLoopbackIsNotOpened) {
+  EXPECT_FALSE(check_trust(spec::profile_of("comfyui"), {{"0.0.0.0", 8188}}));
+  EXPECT_TRUE(check_trust(spec::profile_of("comfyui"), {{"127.0.0.1", 8188}}));
+  EXPECT_TRUE(check_trust(spec::profile_of("gradio"), {{"0.0.0.0", 7860}}));
 }
 
 }  // namespace fettle::cli::setup::in_place_test

@@ -71,6 +71,22 @@ TEST(PartRoles, AHeadLacksPartsUntilAllAreListed) {
   EXPECT_EQ(unlisted({local, role("ggml-rpc-server -p 6000")}, {"a"}), "");
 }
 
+TEST(PartRoles, DataParallelRanksOnOtherHostsAreParts) {
+  const auto head = role("vllm serve m --data-parallel-size 4 --data-parallel-size-local 2");
+  const auto worker = role("vllm serve m --headless -dp 4 -dpl 2 -dpr 2 -dpa gpu9");
+  EXPECT_EQ(worker.value().kind, Kind::Rank);
+  EXPECT_EQ(worker.value().other_hosts, Hosts{"gpu9"});
+  EXPECT_EQ(unlisted({head}, {"a"}), "its command runs only some of its data-parallel ranks");
+  EXPECT_NE(unlisted({role("vllm serve m -dp 4 -dpl 0")}, {"a"}), "");
+  EXPECT_EQ(unlisted({head}, {"a", "b"}), "");
+  for (const char* whole : {"vllm serve m -dp 4", "vllm serve m -dp 4 -dpl 4",
+                            "vllm serve m -dp 4 -dpl 2 -dpr 2", "vllm serve m -dp 2 -dpl 1 -dpn 0"})
+    EXPECT_EQ(unlisted({role(whole)}, {"a"}), "") << whole;
+  const spec::PartRole local = role("vllm serve m --headless -dp 4 -dpl 2").value();
+  EXPECT_TRUE(spec::works_with(head.value(), local));
+  EXPECT_FALSE(spec::works_with(role("vllm serve other").value(), local));
+}
+
 constexpr const char* kWithRay = "vllm serve m --distributed-executor-backend ray";
 constexpr const char* kRaylet = "/venv/ray/raylet --gcs-address=10.0.0.1:6379";
 

@@ -104,6 +104,7 @@ TEST(ParseRunner, FindsThePortOfLlamaServerOnly) {
   EXPECT_TRUE(runner->multimodal);
   EXPECT_FALSE(parse("ollama serve"));
   EXPECT_EQ(parse("/bin/llama serve --port 41234").value().port, 41234);
+  EXPECT_EQ(parse("/bin/llama serve-child --port 41234").value().port, 41234);
   for (const char* command : {"ollama runner --port 41234", "llama-server --port",
                               "llama-server --port 1 --sleep-idle-seconds 5"}) {
     EXPECT_EQ(parse(command).value().port, 0) << command;

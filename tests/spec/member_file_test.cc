@@ -41,6 +41,15 @@ TEST(SmallestMemberFile, StandsAloneWithoutAClusterListener) {
   EXPECT_EQ(member.members[0].name, "box");
 }
 
+TEST(SmallestMemberFile, RefusesANameThatTheClusterWouldRefuse) {
+  for (const std::string name : {"GPU box", "gpü1"}) {
+    const std::string text = data_file("smallest_member.yaml").text + "name: " + name + "\n";
+    const ParsedMember parsed = parse_member({"fettled.yaml", text}, "gpu1");
+    EXPECT_TRUE(told(parsed.diagnostics).contains("is not a valid name")) << name;
+    EXPECT_EQ(read(text, name).name, name) << "the host's own name must not stop the daemon";
+  }
+}
+
 TEST(WholeMemberFile, SaysWhatItSays) {
   const MemberFile member = read(data_file("whole_member.yaml").text, "another-name");
   EXPECT_EQ(member.name, "gpu1");

@@ -27,7 +27,9 @@ const std::vector<XidRow>& xid_table() {
       {{158}, {Reset, false, "timed out"}},
       // Applications cause these too. If the GPU needs a reset, its recovery action says so.
       {{46, 109}, {Restart, true, "timed out"}},
-      {{62, 119, 120}, {Reset, false, "had a firmware error"}},
+      // Driver 620 logs some of the timeouts that were 119 as 175 or 179.
+      {{62, 119, 120, 169, 175, 179}, {Reset, false, "had a firmware error"}},
+      {{167, 173}, {Reset, false, "had a fatal error of its link to the host"}},
       {{110}, {Reset, false, "had a security fault"}},
       {{136, 155}, {Reset, false, "had an NVLink error"}},
       {{143}, {Reset, false, "failed to initialize"}},

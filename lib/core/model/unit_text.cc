@@ -17,17 +17,26 @@ std::string without_blanks(std::string_view text) {
   return std::string(text.substr(first, text.find_last_not_of(kUnitBlanks) + 1 - first));
 }
 
-/// Without comments. A line that ends in a backslash is joined with the next by `joint`.
-std::vector<std::string> logical_lines(std::string_view text, std::string_view joint) {
+/// Takes the first line from `text`. It ends with CR, with LF, or with both.
+std::string_view take_unit_line(std::string_view& text) {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  const std::string_view line = text.substr(0, text.find_first_of("\r\n"));
+  text.remove_prefix(line.size());
+  const bool has_both = text.starts_with("\r\n") || text.starts_with("\n\r");
+  text.remove_prefix(has_both ? 2 : std::min<std::size_t>(text.size(), 1));
+  return line;
+}
+
+/// Without comments. A line that ends in a backslash is joined with the next by a space.
+std::vector<std::string> logical_lines(std::string_view text) {
   std::vector<std::string> lines(1);
   while (!text.empty()) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
-    if (line.ends_with('\r')) line.remove_suffix(1);
+    const std::string_view line = take_unit_line(text);
     if (without_blanks(line).find_first_of("#;") == 0) continue;
     const std::size_t backslashes = line.size() - (line.find_last_not_of('\\') + 1);
     if (backslashes % 2 == 1) {
-      lines.back().append(line.substr(0, line.size() - 1)).append(joint);
+      lines.back().append(line.substr(0, line.size() - 1)).append(" ");
     } else {
       lines.back() += line;
       lines.emplace_back();
@@ -43,10 +52,29 @@ std::pair<std::string, std::string> assignment_in(std::string_view line) {
   return {without_blanks(line.substr(0, equals)), without_blanks(line.substr(equals + 1))};
 }
 
+/// Takes `u00e9` or `U000000e9` from `rest`, and returns it as UTF-8. Empty: it begins otherwise.
+std::string take_unicode_escape(std::string_view& rest) {
+  constexpr std::uint32_t kCodeMax = 0x10FFFF;
+  const std::size_t size = rest.starts_with('u') ? 5 : 9;
+  if ((!rest.starts_with('u') && !rest.starts_with('U')) || rest.size() < size) return "";
+  std::uint32_t code = 0;
+  const char* end = rest.data() + size;
+  if (std::from_chars(rest.data() + 1, end, code, 16).ptr != end || code == 0 || code > kCodeMax)
+    return "";
+  rest.remove_prefix(size);
+  if (code < 0x80) return {static_cast<char>(code)};
+  std::string bytes;
+  std::uint32_t room = 0x40;  // one more than the first byte can hold
+  for (; code >= room; code >>= 6U, room >>= 1U)
+    bytes.insert(bytes.begin(), static_cast<char>(0x80U | (code & 0x3FU)));
+  return static_cast<char>((0x100U - (2 * room)) | code) + bytes;
+}
+
 /// Takes what follows a backslash from `rest`. An unknown escape stays as it is written.
 std::string take_c_escape(std::string_view& rest) {
   constexpr std::string_view kLetters = "abfnrtvs\\\"'", kMeanings = "\a\b\f\n\r\t\v \\\"'";
   constexpr std::size_t kNumberSize = 3;  // `x41` or `101`
+  if (std::string character = take_unicode_escape(rest); !character.empty()) return character;
   const bool is_hex = rest.starts_with('x');
   if (rest.size() >= kNumberSize) {
     unsigned char byte = 0;
@@ -87,6 +115,57 @@ std::vector<std::string> split_unquoted(std::string_view rest, bool c_escapes) {
     }
   }
   return words;
+}
+
+char take_unit_char(std::string_view& rest) {
+  const char first = rest.front();
+  rest.remove_prefix(1);
+  return first;
+}
+
+/// Takes a quoted part of an environment file's value, which may span lines, from `rest`.
+std::string take_quoted_value(std::string_view& rest) {
+  const char quote = take_unit_char(rest);
+  std::string text;
+  while (!rest.empty()) {
+    const char c = take_unit_char(rest);
+    if (c == quote) break;
+    const bool escapes = c == '\\' && quote == '"' && rest.find_first_of("\"\\`$\n") == 0;
+    const char meant = escapes ? take_unit_char(rest) : c;
+    if (!escapes || meant != '\n') text += meant;
+  }
+  return text;
+}
+
+/// Takes a value of an environment file from `rest`. After its first unquoted character, a quote is
+/// plain text.
+std::string take_file_value(std::string_view& rest) {
+  const auto skip_blanks = [&] {
+    rest.remove_prefix(std::min(rest.find_first_not_of(" \t"), rest.size()));
+  };
+  std::string value;
+  for (skip_blanks(); rest.starts_with('"') || rest.starts_with('\''); skip_blanks())
+    value += take_quoted_value(rest);
+  std::size_t kept = value.size();  // without the blanks at the end
+  while (!rest.empty() && rest.front() != '\r' && rest.front() != '\n') {
+    const char c = take_unit_char(rest);
+    const char meant = c == '\\' && !rest.empty() ? take_unit_char(rest) : c;
+    if (meant != '\r' && meant != '\n') value += meant;
+    if (c != ' ' && c != '\t') kept = value.size();
+  }
+  return value.substr(0, kept);
+}
+
+void add_file_variables(std::string_view rest, UnitVariables& variables) {
+  while (!rest.empty()) {
+    const std::string line = without_blanks(rest.substr(0, rest.find_first_of("\r\n")));
+    if (!line.contains('=') || line.starts_with('#') || line.starts_with(';')) {
+      take_unit_line(rest);
+      continue;
+    }
+    rest.remove_prefix(rest.find('=') + 1);
+    variables[assignment_in(line).first] = take_file_value(rest);
+  }
 }
 
 std::string unescaped_name(std::string name) {
@@ -151,7 +230,7 @@ std::vector<UnitSetting> settings_of(const UnitFiles& unit, std::string_view key
   std::vector<UnitSetting> settings;
   for (const UnitFile& file : unit.files) {
     std::string section;
-    for (const std::string& line : logical_lines(file.text, " ")) {
+    for (const std::string& line : logical_lines(file.text)) {
       if (without_blanks(line).starts_with('[')) section = without_blanks(line);
       auto [name, value] = assignment_in(line);
       if (section != "[Service]" || name != key) continue;
@@ -231,12 +310,7 @@ UnitVariables variables_of(const UnitFiles& unit,
   }
   for (const UnitSetting& setting : settings_of(unit, "EnvironmentFile")) {
     const std::string path = with_specifiers(setting.value, unit.name).value_or("");
-    const std::string text = read_file(path.substr(path.starts_with('-') ? 1 : 0));
-    for (const std::string& line : logical_lines(text, "")) {
-      const auto [name, value] = assignment_in(line);
-      const bool is_quoted = value.find_first_of("\"'") == 0;
-      variables[name] = is_quoted ? joined(split_unquoted(value, false), "") : value;
-    }
+    add_file_variables(read_file(path.substr(path.starts_with('-') ? 1 : 0)), variables);
   }
   variables.erase("");
   return variables;

@@ -1,6 +1,5 @@
 #include "io/host/engine_flags.h"
 
-#include <algorithm>
 #include <filesystem>
 #include <string>
 
@@ -10,7 +9,7 @@
 
 namespace fettle::io {
 
-std::optional<EngineFlags> read_engine_flags(pid_t main, const std::vector<pid_t>& all) {
+std::optional<std::uint64_t> read_program_hash(pid_t main) {
   std::string program;
   for (const std::string& word : arguments_of(main)) program.append(word).push_back('\0');
   if (program.empty()) return std::nullopt;
@@ -22,12 +21,7 @@ std::optional<EngineFlags> read_engine_flags(pid_t main, const std::vector<pid_t
   };
   add_date("/exe");
   for (const auto& model : models_of_process(main)) add_date("/root" + model.string());
-  const auto sleeps = [](pid_t pid) {
-    const std::vector<std::string> words = arguments_of(pid);
-    const auto flag = std::ranges::find(words, "--sleep-idle-seconds");
-    return words.end() - flag > 1 && !flag[1].starts_with('-');  // -1 turns it off
-  };
-  return EngineFlags{stable_hash(program), std::ranges::any_of(all, sleeps)};
+  return stable_hash(program + std::to_string(date.time_since_epoch().count()));
 }
 
 }  // namespace fettle::io

@@ -150,8 +150,9 @@ TEST(XidTable, OnlyKnownFaultsTakeANodeDown) {
   for (std::uint32_t code = 0; code < 1000; ++code) {
     if (action_of(of_gpu("", code, 0, true)) > XidAction::Warn) down.push_back(code);
   }
-  EXPECT_EQ(down, (std::vector<std::uint32_t>{46, 48, 54, 62, 64, 79, 94, 95, 109, 110, 119, 120,
-                                              136, 140, 143, 151, 155, 156, 158}));
+  EXPECT_EQ(down, (std::vector<std::uint32_t>{46,  48,  54,  62,  64,  79,  94,  95,
+                                              109, 110, 119, 120, 136, 140, 143, 151,
+                                              155, 156, 158, 167, 169, 173, 175, 179}));
   EXPECT_EQ(action_of(of_switch("", 22013, false)), XidAction::Ignore);
   EXPECT_EQ(action_of(of_switch("", 20034, true)), XidAction::Warn);
   EXPECT_EQ(action_of(of_switch("", 23001, true)), XidAction::Reboot);
