@@ -210,6 +210,19 @@ TEST_F(CanaryLoading, TheSpecTellsTheOptionsThatOllamaDoesNot) {
   EXPECT_EQ(ollama.last_body()["options"].dump(), R"({"num_batch":64,"num_ctx":8192})");
 }
 
+TEST_F(CanaryLoading, OllamaIsAskedWithItsUsersLoadOptionsUnlessTheSpecHasOthers) {
+  options_ = {{"ollama.num_ctx", std::int64_t{8192}}, {"ollama.num_thread", std::int64_t{2}}};
+  Node& ollama = node("ollama", "embeddings");
+  ASSERT_TRUE(ends(ollama, Outcome::Pass));
+  users_[ollama.name].activity.load_options = {
+      {stable_hash(ollama.last_body()["model"].get<std::string>()),
+       R"({"num_batch":64,"num_thread":8})"},
+      {stable_hash("another"), R"({"num_gpu":0})"}};
+  EXPECT_TRUE(ends(ollama, Outcome::Pass));
+  EXPECT_EQ(ollama.last_body()["options"].dump(),
+            R"({"num_batch":64,"num_ctx":8192,"num_thread":2})");
+}
+
 TEST_F(CanaryLoading, OllamasModelIsAskedOnlyWhileItIsInUse) {
   EXPECT_TRUE(rests(node("ollama", "idle")));
   Node& ollama = node("ollama", "ready");

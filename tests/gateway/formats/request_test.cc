@@ -12,6 +12,19 @@ RequestFacts facts_of_json(std::string_view body, Api api = Api::Chat) {
   return read_request(api, "application/json", body);
 }
 
+TEST(LoadOptions, AreOnlyTheNumbersAndFlagsThatMakeOllamaReload) {
+  const auto of = [](const std::string& options) {
+    const std::string body = R"({"options":)" + options + R"(,"model":"m"})";
+    const RequestFacts facts = facts_of_json(body, Api::OllamaChat);
+    EXPECT_EQ(facts.model, "m");
+    return facts.load_options.value_or("none");
+  };
+  EXPECT_EQ(of(R"({"num_batch": 64,"seed":1,"use_mmap":false,"num_gpu":"a text"})"),
+            R"({"num_batch":64,"use_mmap":false})");
+  for (const char* other : {R"({"num_ctx":8192})", "{}", "null", "[1]"})
+    EXPECT_EQ(of(other), "none") << other;
+}
+
 TEST(Routes, OnlyInferenceIsRepeated) {
   EXPECT_EQ(route_of("POST", "/v1/chat/completions").api, Api::Chat);
   for (const char* path : {"/api/chat", "/v1/audio/transcriptions", "/embed", "/completion",

@@ -239,6 +239,22 @@ class UsersResponses : public ::testing::Test {
   Time now = Time{} + 2h;
 };
 
+TEST_F(UsersResponses, ShowTheLoadOptionsOfTheNewestRequestUnlessItFailed) {
+  const auto& known = watch.activity().load_options;
+  const RequestLook runs{.speaks = true, .model = 1, .load_options = R"({"num_gpu":99})"};
+  watch.polled(1, std::array{&runs}, now);
+  EXPECT_EQ(known.at(1), runs.load_options);
+  EndedRequest request{.speaks = true, .is_attempt = true, .model = 1};
+  request.load_options = runs.load_options;
+  for (const Ending ending : {Ending::Failed, Ending::Whole}) {
+    request.ending = ending;
+    watch.ended(request, now);
+    EXPECT_EQ(known.contains(1), ending == Ending::Whole);
+  }
+  doubts_in(1, 1s);
+  EXPECT_TRUE(known.empty());
+}
+
 TEST_F(UsersResponses, SlownessIsDoubtedOnceAndAgainIfItDoubles) {
   EXPECT_EQ(doubts_in(5, 1s), 0);
   EXPECT_EQ(doubts_in(1, 20s), 0);  // a long prompt

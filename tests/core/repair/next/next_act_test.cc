@@ -306,6 +306,20 @@ TEST(WorkingNode, AFailingHealthPathRestartsItOnlyOnceItsHostSeesNoWork) {
   }
 }
 
+TEST(WorkingNode, ThatAwaitsAReplyBehindABlockedHealthPathIsLeftToTheOperator) {
+  if (EngineStory::level < kGateAwaitedReply) return;
+  Site site({"a"});
+  site.shows_activity(Activity::Idle, true);
+  site.finds("a", kHealth, Verdict::Down, Outcome::Timeout, {.has_served = true, .accepted = true});
+  site.reports("a", {.pending = Pending::Hung});
+  site.live(hours(1));
+  EXPECT_EQ(site.restarts(), 0U);
+  EXPECT_EQ(site.next().what, What::Operator);
+  EXPECT_EQ(site.next().key, "hang_after");
+  site.shows_activity(Activity::Idle, false);
+  EXPECT_EQ(site.restarts(), 1U);
+}
+
 TEST(WorkingNode, IsNotDownWhileItsObserversSeeA503EndOneByOne) {
   Site site({"a"}, nullptr, {"m1", "m2"});
   site.shows_activity(Activity::Preparing, true);
