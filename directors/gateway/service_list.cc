@@ -67,6 +67,7 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
   if (!watch.model.previous.empty()) config.models.push_back(watch.model.previous);
   config.health_path = watch.health_path;
   config.engine = watch.engine;
+  config.host_check = host_check;
   config.posts_are_work = watch.judges_work;
   config.maintained_until_ms = static_cast<std::uint64_t>(watch.maintained_until.ms);
   config.leaves_within = watch.leaves_within;

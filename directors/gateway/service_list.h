@@ -35,6 +35,7 @@ struct ServiceList {
   ModelsByServer models;
   ModelsByServer remote_models;
   ModelsByServer loaded;  // as in gateway::Suspicions
+  gateway::HostCheck host_check = gateway::HostCheck::None;  // by the engine's profile
   bool proof_ended = false;
   /// Nothing: the gateway's own stays.
   std::optional<gateway::Continuation> continuation;

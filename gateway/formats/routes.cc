@@ -35,6 +35,8 @@ constexpr KnownPath kKnownPaths[] = {
     {"POST", "/v1/images/edits"},
     {"POST", "/v1/images/variations"},
     {"POST", "/v1/moderations"},
+    {"POST", "/v1/systemone"},
+    {"GET", "/v1/realtime", kOtherPath},  // a WebSocket
     {"GET", "/v1/models", Route::Is::ModelList},
     {"GET", "/v1/models/+", kOtherPath},
     {"GET", "/v1/audio/voices", kOtherPath},

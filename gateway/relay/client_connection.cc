@@ -52,6 +52,7 @@ void ClientConnection::accept(uv_stream_t* listener) {
                   .on_end = [this](io::End /*how*/, const std::string& /*text*/) { close(); },
                   .on_written = [this] { written(); }});
   address_ = stream_.peer_ip();
+  reached_ = stream_.local_ip();
   count_memory();
   begin_timing();
 }
@@ -147,7 +148,8 @@ void ClientConnection::on_head(MessageHead head) {
       .host = std::move(head.host),
       .websocket = head.websocket && may_upgrade,
       .client = std::move(client),
-      .peer = address_};
+      .peer = address_,
+      .reached = reached_};
   intake_ = std::make_unique<Intake>(side_.services, listener_, std::move(request), *this);
   if (is_too_large(head.length.value_or(0)) && !present_.responding) {
     return reject(upload_too_large(), RefusalReason::TooLarge);

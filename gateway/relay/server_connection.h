@@ -19,6 +19,8 @@ class ServerConnection final : private HttpReader::Events {
  public:
   ServerConnection(io::Loop& loop, Output& output, Budgets& budgets);
 
+  /// Before connect().
+  void choose_source(io::Stream::SourceFor source) { stream_.choose_source(std::move(source)); }
   /// `tls`: null for plain HTTP. The events of the first request get the result.
   void connect(const ServerConfig& server, io::Resolver& resolver,
                Result<std::shared_ptr<io::TlsContext>> tls);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "core/model/ip_range.h"
 #include "core/model/model.h"
+#include "gateway/relay/source_address.h"
 
 namespace fettle::gateway {
 namespace {
@@ -58,11 +59,14 @@ std::unique_ptr<ServerPort> ServerSide::open(const ServerConfig& server, const R
                                              ServerEvents& events) {
   std::string key = to_string(core::Address{server.host, server.port});
   if (server.tls) key += " " + name_for(server) + " " + server.tls->ca + " " + server.tls->cert;
+  if (head.is_remote) key += " from " + head.reached;
   std::shared_ptr<ServerConnection> connection = fresh ? nullptr : take_idle(key);
   if (connection) {
     std::ignore = resolver_.known(server.host, server.port);  // so that the next one is up to date
   } else {
     connection = std::make_shared<ServerConnection>(loop_, output_, budgets_);
+    if (head.is_remote)
+      connection->choose_source(std::bind_front(source_for_remote_client, head.reached));
     connection->connect(server, resolver_, tls_for(server));
   }
   const bool keeps_host =

@@ -60,7 +60,7 @@ class ServerSide final : public Outside {
   Budgets& budgets_;
   std::function<void(const Report&)> report_;
   io::Resolver resolver_;
-  std::map<std::string, std::deque<Idle>> idle_;  // by address; the newest last
+  std::map<std::string, std::deque<Idle>> idle_;  // by destination and source; the newest last
   std::map<io::ClientFiles, Loaded> tls_;
   std::array<unsigned char, 32> secret_{};
 };

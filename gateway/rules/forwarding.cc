@@ -25,15 +25,25 @@ bool names_client(const Header& header) {
   return name == "forwarded" || name == "x-real-ip" || name.starts_with("x-forwarded-");
 }
 
-/// Servers such as uvicorn trust these headers from loopback, where all requests now come from. A
+/// A listener of both IP versions shows an IPv4 address in its IPv6 form.
+std::string unmapped(const std::string& ip) {
+  constexpr std::string_view kMappedIpv4 = "::ffff:";
+  return ip.substr(ip.starts_with(kMappedIpv4) && ip.contains('.') ? kMappedIpv4.size() : 0);
+}
+
+/// An engine may trust these headers from its own host's address, which a remote client now has. A
 /// proxy in a container, or behind a published port, cannot be told from any other remote client.
 void set_forwarding_headers(RequestHead& head) {
-  constexpr std::string_view kMappedIpv4 = "::ffff:";
-  const bool is_mapped = head.peer.starts_with(kMappedIpv4) && head.peer.contains('.');
-  const std::string peer = head.peer.substr(is_mapped ? kMappedIpv4.size() : 0);
-  if (!core::is_loopback(peer)) std::erase_if(head.headers, names_client);
+  if (head.is_remote) std::erase_if(head.headers, names_client);
   if (value_of(head.headers, "x-forwarded-for").empty())
-    head.headers.push_back({"X-Forwarded-For", peer});
+    head.headers.push_back({"X-Forwarded-For", unmapped(head.peer)});
+}
+
+/// The engine checks `Host` at its new address on loopback, but would not have at the one that the
+/// client has used.
+bool has_new_host_check(const RequestHead& head, const ServiceConfig& service) {
+  if (service.host_check == HostCheck::Listener) return !names_loopback(service.listen);
+  return service.host_check == HostCheck::Connection && !core::is_loopback(head.reached);
 }
 
 }  // namespace
@@ -43,21 +53,21 @@ bool is_same_origin(const RequestHead& head) {
   return origin == "http://" + head.host || origin == "https://" + head.host;
 }
 
-/// Ollama refuses a foreign `Host` against DNS rebinding, but only while it listens on loopback. So
-/// it must see that name if the gateway listens on loopback, and must not see it otherwise.
 void prepare_for_node(RequestHead& head, const ServiceConfig& service, bool is_added) {
-  const bool is_local = names_loopback(service.listen);
   if (!service.transparent) {
-    head.websocket = head.websocket && is_added;
-    if (is_local && (is_added || !names_loopback(head.host)))
+    head.websocket = head.websocket && (is_added || head.path() == "/v1/realtime");
+    // The node's own guard against DNS rebinding protects a gateway on loopback.
+    if (names_loopback(service.listen) && (is_added || !names_loopback(head.host)))
       head.keeps_host = KeepsHost::AtLoopback;
     return;
   }
+  head.reached = unmapped(head.reached);
+  head.is_remote = !core::is_loopback(unmapped(head.peer));
   set_forwarding_headers(head);
-  if (is_local || service.engine != "ollama") {
+  if (!has_new_host_check(head, service)) {
     head.keeps_host = KeepsHost::Always;
   } else if (is_same_origin(head)) {
-    // Ollama treats such a request like one without `Origin`, which it can no longer see.
+    // Engines treat such a request like one without `Origin`. It would not match the new `Host`.
     std::erase_if(head.headers, [](const Header& one) { return is_word(one.name, "origin"); });
   }
 }

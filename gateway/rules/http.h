@@ -42,6 +42,9 @@ struct RequestHead {
   bool websocket = false;  // it asks to become one
   std::string client;      // its address, or the one that a proxy on this host names
   std::string peer;        // the address of its connection
+  std::string reached;     // this host's address in that connection
+  /// A node on loopback must not take the gateway's connection for that of a local client.
+  bool is_remote = false;
 
   [[nodiscard]] std::string_view path() const {
     return std::string_view(target).substr(0, target.find('?'));

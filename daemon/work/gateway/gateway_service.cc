@@ -12,8 +12,18 @@
 #include "gateway/protocol/model_name.h"
 #include "probes/canary/canary_request.h"
 #include "probes/probed_node.h"
+#include "spec/engines.h"
 
 namespace fettle::daemon {
+namespace {
+
+gateway::HostCheck host_check_of(const std::string& engine) {
+  const std::string& word = spec::profile_of(engine).binding.checks_header;
+  if (word == "listener") return gateway::HostCheck::Listener;
+  return word == "connection" ? gateway::HostCheck::Connection : gateway::HostCheck::None;
+}
+
+}  // namespace
 
 GatewayService::GatewayService(const directors::DirectorContext& context,
                                directors::GatewayDirector& director, const GatewayHost& host,
@@ -41,6 +51,7 @@ void GatewayService::watch(const core::DirectorWatch& watch) {
   if (list.servers == watch.servers && list.watch == watch.gateway) return;
   list.servers = watch.servers;
   list.watch = watch.gateway;
+  list.host_check = host_check_of(watch.gateway.engine);
   const auto& nodes = list.watch.nodes;
   std::erase_if(list.served, [&](const auto& one) { return !nodes.contains(one.first); });
   if (erred_ && nodes.contains(proving_at_) && !nodes.at(proving_at_).healthy) {
