@@ -3,6 +3,7 @@
 
 #include "cli/setup/unit/drop_in.h"
 #include "cli/setup/unit/exec_unit.h"
+#include "cli/setup/unit/follow_unit.h"
 #include "cli/up/entrypoint.h"
 #include "cli/verbs/verbs.h"
 
@@ -17,6 +18,8 @@ constexpr int kExitBadUsage = 2;
 int main(int argc, char** argv) try {
   if (argc > 1 && argv[1] == cli::setup::kExecUnitVerb)
     return cli::setup::exec_unit({argv + 2, argv + argc});
+  if (argc > 1 && argv[1] == cli::setup::kFollowUnitVerb)
+    return cli::setup::follow_unit({argv + 2, argv + argc});
   CLI::App app("fettle: a watchdog and gateway for inference servers");
   cli::Chosen chosen;
   const std::map<std::string, cli::Format> formats{{"table", cli::Format::Table},

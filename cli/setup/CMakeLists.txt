@@ -7,7 +7,8 @@ fettle_library(proposal
     override/override_plan.cc override/relocate.cc
     adopt/adopted_files.cc adopt/adoption.cc adopt/description.cc adopt/engine_unit.cc adopt/file_rights.cc adopt/own_file.cc
     membership/config_edits.cc membership/model_match.cc parts/host_parts.cc
-    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/start_watch.cc unit/unit_plan.cc
+    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/other_commands.cc unit/start_watch.cc
+    unit/unit_plan.cc unit/unit_start.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
   SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
@@ -18,5 +19,5 @@ fettle_library(setup
     override/project_commands.cc override/project_folder.cc
     adopt/adopt.cc adopt/running_up.cc parts/find_parts.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
-    unit/exec_unit.cc unit/find_units.cc unit/move_units.cc unit/restore_units.cc
-  LINKS fettle_proposal fettle_cli)
+    unit/exec_unit.cc unit/find_units.cc unit/follow_unit.cc unit/move_units.cc unit/restore_units.cc
+  LINKS fettle_proposal fettle_cli fettle_gateway_protocol)

@@ -7,13 +7,11 @@
 #include "cli/commands/release.h"
 #include "cli/commands/service.h"
 #include "cli/setup/found.h"
+#include "cli/setup/look.h"
 #include "cli/setup/unit/find_units.h"
 #include "cli/setup/unit/restore_units.h"
 #include "cli/uninstall/removal.h"
 #include "io/loop/files.h"
-#include "io/loop/service.h"
-#include "spec/document.h"
-#include "spec/member_file.h"
 
 namespace fettle::cli::uninstall {
 namespace {
@@ -25,13 +23,6 @@ bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
 bool is_in_use(const std::string& unit) {
   return run_system_program({"systemctl", "--quiet", "is-active", unit}) ||
          run_system_program({"systemctl", "--quiet", "is-enabled", unit});
-}
-
-/// With the defaults if the file is wrong or gone.
-spec::MemberFile host_configuration() {
-  const std::string text = io::read_file(setup::kMemberPath, spec::kFileBytesMax).value_or("");
-  return spec::parse_member({setup::kMemberPath, text}, io::host_name())
-      .member.value_or(spec::MemberFile{});
 }
 
 /// It avoids a reload of systemd, which can take GPUs from containers.
@@ -78,7 +69,7 @@ void add_system_services(bool package_goes, Removal& removal) {
       removal.notes.emplace_back("Only root can undo `fettle setup`: sudo fettle uninstall");
     return;
   }
-  const spec::MemberFile member = host_configuration();
+  const spec::MemberFile member = setup::host_configuration();
   const setup::Words moved = setup::find_moved_units();
   const bool is_set_up = has_daemon || has_gateway || !moved.empty();
   if (!package_goes && !is_set_up && !holds_servers(member.data_dir)) return;

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "cli/setup/unit/start_watch.h"
+#include "cli/setup/unit/unit_start.h"
 #include "site.h"
 
 namespace fettle::cli::setup::unit_move_test {
@@ -102,19 +103,78 @@ TEST(UnitMove, ASecondRunChangesNothing) {
   EXPECT_TRUE(std::ranges::none_of(plan.files, &File::changes));
 }
 
-TEST(UnitMove, ALaterEditIsReported) {
+/// How the unit of kVllm starts after a later override with these lines.
+UnitStart start_after(const std::string& lines, const Variables& others = {}) {
+  Found found = after_setup(host_with(kVllm, others));
+  unit_in(found).files.files.push_back({"/override.conf", "[Service]\nExecStart=\n" + lines});
+  return plan_start(unit_in(found), found.units);
+}
+
+TEST(UnitStart, TheGatewayFollowsTheOwnersAddress) {
+  const Variables script{{"/opt/run", "#!/bin/sh\nx ${FETTLE_HOST:-0.0.0.0} ${FETTLE_PORT:-82}"}};
+  const std::map<std::string, std::optional<Words>> addresses{
+      {kVllm, std::nullopt},
+      {"ExecStart=/bin/vllm serve other --host 127.0.0.1", std::nullopt},
+      {"ExecStart=/bin/vllm serve --host 10.0.0.1 --port 81", Words{"10.0.0.1:81"}},
+      {"ExecStart=/bin/llama-server --host 0.0.0.0", Words{"0.0.0.0:8000"}},
+      {"ExecStart=/opt/run", Words{"0.0.0.0:82"}},
+      {"ExecStart=/opt/run\nEnvironment=FETTLE_HOST=127.0.0.1", Words{"127.0.0.1:82"}}};
+  for (const auto& [lines, listen] : addresses) {
+    const UnitStart start = start_after(lines, script);
+    EXPECT_EQ(start.why_unwatched, "") << lines;
+    EXPECT_EQ(start.listen, listen) << lines;
+  }
+}
+
+TEST(UnitStart, AnEditThatFettleCannotFollowStartsTheOwnersCommand) {
+  const Variables causes{{"ExecStart=-/opt/other", "cannot set the address"},
+                         {std::string(kVllm) + "IPAddressDeny=any", "`IPAddressDeny=`"},
+                         {std::string(kVllm) + "ExecStartPre=fuser -k 8000/tcp", "`ExecStartPre=`"},
+                         {"ExecStart=/bin/vllm serve --ssl-certfile a.pem", "HTTPS"}};
+  for (const auto& [lines, cause] : causes) {
+    const UnitStart start = start_after(lines);
+    EXPECT_TRUE(start.why_unwatched.contains(cause)) << lines << ": " << start.why_unwatched;
+    EXPECT_TRUE(lines.starts_with("ExecStart=" + start.line) && !start.line.empty()) << lines;
+  }
+}
+
+TEST(UnitStart, AnOutdatedCopyNeverStandsInForACommandThatCannotBeRead) {
+  const UnitStart start = start_after("ExecStart=/bin/vllm serve %m --api-key new");
+  EXPECT_EQ(start.line, "");
+  EXPECT_TRUE(start.why_unwatched.contains("%m"));
+}
+
+TEST(UnitStart, TheDecisionReachesTheStartUnchanged) {
+  const UnitStart start{R"(/x "$A" '`b`' \d %i)", "why"};
+  const Variables read = variables_of(files_of("EnvironmentFile=/decision"),
+                                      [&](const auto&) { return start_variables_text(start); });
+  EXPECT_EQ(read, (Variables{{kStartLineVariable, start.line}, {kUnwatchedVariable, "why"}}));
+}
+
+TEST(UnitStart, TheDropInsCopyFollowsTheOwnersCommand) {
   Found found = after_setup(host_with(kVllm));
-  const auto changes = [&](const std::string& line) {
-    unit_in(found).files.files.push_back({"/override.conf", "[Service]\nExecStart=\n" + line});
-    return joined(changes_since_move(unit_in(found), found.units));
+  EXPECT_FALSE(renewed_drop_in(unit_in(found), found.units.program));
+  unit_in(found).files.files.push_back({"/a.conf", "[Service]\nExecStart=\nExecStart=/later"});
+  const File renewed = renewed_drop_in(unit_in(found), found.units.program).value_or(File{});
+  EXPECT_TRUE(renewed.text.contains("\n  /later\n"));
+  EXPECT_EQ(move_of({.drop_in = renewed.text}), move_of(unit_in(found).files));
+}
+
+TEST(UnitMove, OtherCommandsMayOnlySendRequestsToTheOldPort) {
+  const Variables scripts{{"/opt/free.sh", "lsof -ti :$PORT | xargs kill"}};
+  const auto obstacle = [&](const std::string& line) {
+    return plan_for(host_with(kVllm + line + "\nEnvironment=PORT=8000", scripts)).obstacle;
   };
-  EXPECT_EQ(changes(kVllm), "");
-  EXPECT_TRUE(changes("ExecStart=/bin/vllm serve n --host 127.0.0.1").contains("outdated"));
-  EXPECT_TRUE(changes("ExecStart=/opt/run.sh").contains("cannot be moved"));
-  EXPECT_TRUE(changes("ExecStart=/bin/vllm serve --host 127.0.0.1 --port 81").contains(":81, but"));
-  EXPECT_TRUE(plan_for(found).obstacle.contains("--replace"));
-  EXPECT_TRUE(
-      changes(std::string(kVllm) + "IPAddressDeny=any").contains("still serves every client"));
+  for (const std::string line : {"ExecStartPre=-fuser -k 8000/tcp", "ExecStopPost=/opt/free.sh",
+                                 "ExecStartPre=sh -c '! ss -Hltn sport = :8000 | grep -q .'",
+                                 "ExecCondition=sh -c '! curl http://localhost:${PORT}/health'"}) {
+    EXPECT_TRUE(obstacle(line).contains("`" + line.substr(0, line.find('=')) + "=`")) << line;
+  }
+  for (const char* line :
+       {"ExecStartPost=sh -c 'until curl -sf localhost:8000/health; do sleep 1; done'",
+        "ExecStartPre=curl http://db:8000/ready", "ExecStartPre=sleep 18000"}) {
+    EXPECT_EQ(obstacle(line), "") << line;
+  }
 }
 
 TEST(UnitMove, AUnitThatCannotBeMovedIsAnObstacleThatNamesTheCause) {
@@ -157,7 +217,7 @@ TEST(UnitMove, ThePrintedEditComesFromTheProfile) {
   EXPECT_TRUE(obstacle("").contains(" --host ${FETTLE_HOST:-::} --port ${FETTLE_PORT:-8000}\n"));
 }
 
-TEST(UnitMove, TheCopyOfAKeyIsPrivateAndIsComparedWithTheOriginal) {
+TEST(UnitMove, TheCopyOfAKeyIsPrivate) {
   const std::string service = std::string(kVllm) + "EnvironmentFile=/etc/chat";
   const std::string path = kSecretsFolder + key_secret_of("chat@a-b.service");
   const auto with_key = [&](const std::string& key) {
@@ -172,12 +232,6 @@ TEST(UnitMove, TheCopyOfAKeyIsPrivateAndIsComparedWithTheOriginal) {
     EXPECT_EQ(file.text.contains("s3cret"), file.path == path);
     EXPECT_EQ(file.secret, file.path == path);
   }
-  const auto changes = [&](const std::string& key) {
-    Found found = after_setup(with_key(key));
-    return joined(changes_since_move(unit_in(found), found.units));
-  };
-  EXPECT_EQ(changes("s3cret"), "");
-  EXPECT_TRUE(changes("newer").contains("another API key"));
 }
 
 TEST(UnitMove, ThePrivateCommandOfAUnitStaysPrivate) {

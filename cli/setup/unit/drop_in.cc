@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/found.h"
+#include "core/repair/unwatched_units.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -23,10 +24,19 @@ std::string drop_in_path_of(const std::string& unit) {
   return std::string(kUnitFolder) + unit + ".d/" + std::string(kMoveFileName);
 }
 
-std::string credential_for(std::string path) {
-  std::ranges::replace_if(
-      path, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
-  return "fettle" + path;
+std::string start_variables_path_of(const std::string& unit) {
+  return std::string(core::kUnitStartsFolder) + "/" + unit + ".env";
+}
+
+std::string follow_unit_text(const std::string& program) {
+  return joined(
+      {std::string(kMoveHeading) + ". `fettle uninstall` removes it.", "[Unit]",
+       "Description=Fettle's check of %i.service before its start",
+       std::string("After=") + kGatewayUnit, "StartLimitIntervalSec=0", "[Service]", "Type=oneshot",
+       "ExecStart=" + quoted_unit_word(program) + " " + std::string(kFollowUnitVerb) +
+           " %i.service",
+       "TimeoutStartSec=2min\n"},
+      "\n");
 }
 
 std::string addresses_text(const std::vector<core::Address>& addresses) {
@@ -40,11 +50,13 @@ std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& 
       std::string(kMoveHeading) + ". `fettle uninstall` removes it.",
       "# The engine listens at " + to_string(move.engine) + ", and Fettle's gateway at " + listen +
           ".",
-      "# Edit the unit as before: its own ExecStart= is read at each start. The copy below is only",
-      "# a fallback, and runs unchanged if Fettle's program is gone.",
+      "# Edit the unit as before: it is read at each start, and the gateway follows its address.",
+      "# The copy of its command below runs unchanged if Fettle's program is gone.",
       "[Unit]",
-      std::string("After=") + kGatewayUnit,
+      "Wants=fettle-follow@%N.service",
+      std::string("After=fettle-follow@%N.service ") + kGatewayUnit,
       "[Service]",
+      "EnvironmentFile=-" + start_variables_path_of("%n"),
       "ExecStart=",
       "ExecStart=" + line.prefixes + "/bin/sh -c " + std::string(kStartScript) + " \\",
       "  " + quoted_unit_word(program) + " %n " + to_string(move.engine) + " \"" + listen + "\" \\",
@@ -53,11 +65,6 @@ std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& 
   if (setting_of(unit, "SyslogIdentifier").empty() && !command.empty()) {  // it would be `sh`
     lines.push_back("SyslogIdentifier=" +
                     printable(command.front().substr(command.front().rfind('/') + 1)));
-  }
-  for (const UnitFile& file : unit.files) {
-    if (!file.is_private || file.path.find_first_of("%\\\n") != std::string::npos) continue;
-    lines.push_back("LoadCredential=" + credential_for(file.path) + ":" + file.path);
-    lines.push_back("SetCredential=" + credential_for(file.path) + ":#");  // if it is deleted
   }
   return joined(lines, "\n") + "\n";
 }

@@ -1,9 +1,10 @@
 // The drop-in that moves a unit's engine to loopback, and the command that then starts the engine.
 // Pure.
 //
-// The drop-in's `ExecStart=` runs `fettle exec-unit`, which reads the owner's `ExecStart=` at each
-// start, moves it, and executes it. The drop-in also has a copy of that command. It is used if the
-// owner's cannot be read, and it runs unchanged if Fettle's program is gone.
+// Before each start, systemd runs `fettle follow-unit` as root, which reads the owner's files and
+// decides whether the engine moves (unit_start.h). The drop-in's `ExecStart=` runs `fettle
+// exec-unit`, which carries that out. The drop-in also has a copy of the owner's command, which
+// runs unchanged if Fettle's program is gone.
 #pragma once
 
 #include "cli/setup/in_place.h"
@@ -21,6 +22,8 @@ inline constexpr std::string_view kUnitFolder = "/etc/systemd/system/";
 inline constexpr std::string_view kMoveFileName = "zz-fettle.conf";
 inline constexpr std::string_view kMoveHeading = "# Written by `fettle setup --in-place`";
 inline constexpr std::string_view kExecUnitVerb = "exec-unit";
+inline constexpr std::string_view kFollowUnitVerb = "follow-unit";
+inline constexpr const char* kFollowUnit = "fettle-follow@.service";
 /// For a command that Fettle cannot move itself, such as a script.
 inline constexpr const char* kHostVariable = "FETTLE_HOST";
 inline constexpr const char* kPortVariable = "FETTLE_PORT";
@@ -34,8 +37,11 @@ struct Move {
 
 std::string drop_in_path_of(const std::string& unit);
 
-/// The credential by which systemd passes a private unit file to the unit's user.
-std::string credential_for(std::string path);
+/// The file through which `fettle follow-unit` passes its decision to that unit's start.
+std::string start_variables_path_of(const std::string& unit);
+
+/// The text of kFollowUnit. `program`: the absolute path of `fettle`.
+std::string follow_unit_text(const std::string& program);
 
 /// `program`: the absolute path of `fettle`.
 std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& move,

@@ -3,6 +3,8 @@
 #include "base/text.h"
 #include "cli/setup/found.h"
 #include "cli/setup/listeners.h"
+#include "cli/setup/unit/other_commands.h"
+#include "core/model/ip_range.h"
 #include "spec/addresses.h"
 
 namespace fettle::cli::setup {
@@ -142,17 +144,58 @@ std::string edit_for(const OwnersCommand& command, const std::string& engine,
          "\nThen run `systemctl daemon-reload`, and this command again.";
 }
 
-/// Where the engine would listen without the drop-in.
-Result<std::vector<core::Address>> own_addresses(const EngineUnit& unit,
-                                                 const OwnersCommand& command, const Move& move) {
+/// What the command gets for one of the two variables without Fettle: the unit's value, or else the
+/// default in a script, written as edit_for() advises. Empty: neither has one.
+std::string own_value_of(const OwnersCommand& command, const std::string& name) {
+  if (command.host.environment.contains(name)) return command.host.environment.at(name);
+  for (const auto& [path, script] : scripts_of(command)) {
+    for (const std::string& before : {name + ":-", name + "\", \""}) {
+      const std::size_t at = script.find(before);
+      if (at == std::string::npos) continue;
+      const std::string rest = script.substr(at + before.size());
+      return rest.substr(0, rest.find_first_of("}\""));
+    }
+  }
+  return "";
+}
+
+/// For a command that reads the two variables. `before` stands for what it does not show.
+Result<InPlace> addresses_by_variables(const OwnersCommand& command,
+                                       std::vector<core::Address> before) {
+  std::string host = own_value_of(command, kHostVariable);
+  if (host == "localhost") host = core::is_loopback(before.front().host) ? "" : "127.0.0.1";
+  if (spec::is_wildcard(host) && spec::is_wildcard(before.front().host)) host.clear();
+  if (!host.empty()) before = {{host, before.front().port}};
+  const std::string port = own_value_of(command, kPortVariable);
+  const auto named = core::parse_address("host:" + port);
+  if (!spec::is_numeric(before.front().host) || (!port.empty() && (!named || named->port == 0))) {
+    return fail(Code::Invalid, std::string("its ") + kHostVariable + " and " + kPortVariable +
+                                   " are no numeric address and port");
+  }
+  for (core::Address& at : before) at.port = port.empty() ? at.port : named.value().port;
+  return InPlace{.listen = before};
+}
+
+/// InPlace::listen is where the engine would listen without the drop-in.
+Result<InPlace> own_addresses(const EngineUnit& unit, const OwnersCommand& command,
+                              const Move& move) {
   InPlaceWish wish{.command = command.words, .free_port = move.engine.port};
-  const auto stated = plan_unit_command(wish, command.host);
-  if (stated) return stated->listen;
-  wish.listen = move.listen.front();  // the command may rely on the engine's default port
+  auto stated = plan_unit_command(wish, command.host);
+  if (stated || stated.error().code == Code::Refused) return stated;
+  // The command may rely on the engine's default port. Root runs no program of the unit to ask.
+  InPlaceHost with_help = command.host;
+  with_help.output_of = [&](const Words&) {
+    return "--port (default: " + std::to_string(move.listen.front().port) + ")";
+  };
+  stated = plan_unit_command(wish, with_help);
+  if (stated || stated.error().code == Code::Refused) return stated;
+  wish.listen = move.listen.front();
   const auto moved = plan_unit_command(wish, command.host);
-  const bool may_be_only_ipv6 = !unit.is_moved && wish.listen->host == "::";
-  if ((moved && !may_be_only_ipv6) || reads_port_variable(command)) return move.listen;
-  if (moved) return fail(Code::Invalid, "it may take only IPv6 at `::`. Name 0.0.0.0 as its host.");
+  if (reads_port_variable(command)) return addresses_by_variables(command, move.listen);
+  if (moved && !unit.is_moved && wish.listen->host == "::")
+    return fail(Code::Invalid, "it may take only IPv6 at `::`. Name 0.0.0.0 as its host.");
+  // The engine could be moved, but no later start would notice an edit of its address.
+  if (moved) return stated;
   return fail(Code::Invalid, "Fettle cannot set the address in its command. " +
                                  edit_for(command, unit.engine, move.listen.front()));
 }
@@ -166,26 +209,34 @@ Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
     return fail(Code::Invalid, name + " cannot be moved: " + why + (why.ends_with('.') ? "" : "."));
   };
   if (const Status fits = check_settings(unit); !fits) return refuse(fits.error().what);
-  const auto command = owners_command(unit.files, all.host);
+  auto command = owners_command(unit.files, all.host);
   if (!command) return refuse(command.error().what);
+  if (!unit.home.empty()) command->host.environment.try_emplace("HOME", unit.home);
   if (unit.listening.empty()) return refuse("setup does not see where it listens");
   Move move = move_of(unit.files).value_or(Move{.engine = {"127.0.0.1", engine_port}});
   move.listen = unit.listening;
-  const auto own = own_addresses(unit, *command, move);
-  if (!own) return refuse(own.error().what);
+  const auto planned = own_addresses(unit, *command, move);
+  if (!planned) return refuse(planned.error().what);
+  const std::vector<core::Address>& own = planned->listen;
+  if (const Status safe = check_trust(spec::profile_of(unit.engine), own); !safe)
+    return refuse(safe.error().what);
+  if (const Status alone = check_other_commands(unit.files, own.front().port, command->host);
+      !alone)
+    return refuse(alone.error().what);
   const auto is_open = [](const core::Address& at) { return spec::is_wildcard(at.host); };
-  if (!unit.is_moved && (own->front().port != move.listen.front().port ||
-                         is_open(own->front()) != is_open(move.listen.front()))) {
+  if (!unit.is_moved && (own.front().port != move.listen.front().port ||
+                         is_open(own.front()) != is_open(move.listen.front()))) {
     return refuse("it listens at " + addresses_text(move.listen) + ", but its files say " +
-                  addresses_text(*own) + ". Run `systemctl daemon-reload`, and restart it");
+                  addresses_text(own) + ". Run `systemctl daemon-reload`, and restart it");
   }
-  move.listen = *own;
+  move.listen = own;
   return UnitMove{
       .unit = name,
       .move = move,
       .drop_in = {drop_in_path_of(name), move_text(unit.files, command->line, move, all.program),
                   command->line.file->is_private, unit.files.drop_in},
-      .restarts = !unit.is_moved};
+      .restarts = !unit.is_moved,
+      .profile = planned->profile};
 }
 
 std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host) {
@@ -206,36 +257,6 @@ std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host) {
 
 std::string key_secret_of(const std::string& unit) {
   return name_from(unit.substr(0, unit.rfind('.'))) + "_unit_key";
-}
-
-Words changes_since_move(const EngineUnit& unit, const EngineUnits& all) {
-  const std::string& name = unit.files.name;
-  const auto before = move_of(unit.files);
-  if (!before) return {drop_in_path_of(name) + " is damaged. Run: sudo fettle uninstall"};
-  if (const std::string key = bypassed_protection(unit); !key.empty()) {
-    return {name + " now has " + key + ", but the gateway at " + addresses_text(before->listen) +
-            " still serves every client. Use a firewall, or run: sudo fettle uninstall"};
-  }
-  EngineUnit moved = unit;
-  moved.listening = before->listen;
-  moved.is_moved = true;
-  const auto now = plan_move(moved, all, 0);
-  if (!now) return {joined(split(now.error().what, " \n"), " ")};
-  if (now->move.listen != before->listen) {
-    return {name + " now names the address " + addresses_text(now->move.listen) +
-            ", but the gateway listens for it at " + addresses_text(before->listen) +
-            ". To follow it, repeat `fettle setup --in-place` with --replace."};
-  }
-  const std::string key_path = kSecretsFolder + key_secret_of(name);
-  const std::string copy = all.host.read_file(key_path);
-  const std::string key = api_key_of(unit.files, all.host);
-  if (!copy.empty() && !key.empty() && copy != key + "\n") {
-    return {name + " now has another API key than the probes' copy in " + key_path +
-            ". Restart the unit, and repeat `fettle setup --in-place` with --replace."};
-  }
-  if (!now->drop_in.changes()) return {};
-  return {name + " was edited, so the fallback command in " + now->drop_in.path +
-          " is outdated. To renew it, repeat `fettle setup --in-place`."};
 }
 
 }  // namespace fettle::cli::setup

@@ -11,6 +11,7 @@ namespace fettle::cli::setup {
 struct EngineUnit {
   UnitFiles files;
   std::string problem;                   // with its files, as a clause; empty: none
+  std::string home;  // of its `User=`, where an engine may have settings; empty: it has none
   Variables properties;                  // of `systemctl show`
   std::vector<core::Address> listening;  // where its engine is now, or the gateway for it
   bool is_moved = false;                 // the engine responds where the drop-in puts it
@@ -31,6 +32,7 @@ struct UnitMove {
   File drop_in;
   bool restarts = false;
   bool is_new = false;  // the plan creates the unit; `drop_in` has no path if it needs none
+  std::string profile;  // of its command; empty: that does not show it
 
   bool changes() const { return restarts || drop_in.changes(); }
 };
@@ -50,8 +52,5 @@ std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host);
 
 /// The name of the secret that holds a copy of that key.
 std::string key_secret_of(const std::string& unit);
-
-/// How a unit with a drop-in has changed since that was written, in sentences.
-Words changes_since_move(const EngineUnit& unit, const EngineUnits& all);
 
 }  // namespace fettle::cli::setup

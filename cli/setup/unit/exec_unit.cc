@@ -7,7 +7,9 @@
 
 #include "base/text.h"
 #include "cli/commands/commands.h"
+#include "cli/setup/look.h"
 #include "cli/setup/unit/find_units.h"
+#include "cli/setup/unit/unit_start.h"
 #include "io/loop/descriptor.h"
 
 namespace fettle::cli::setup {
@@ -19,16 +21,30 @@ void log_for_unit(const std::string& text) {
   std::fprintf(stderr, "fettle: %s\n", printable(text).c_str());
 }
 
-/// Refused: the unit must not start.
-Result<Words> read_owners_command(const std::string& name, const Variables& variables) {
-  FETTLE_TRY(const UnitFiles unit, read_unit_files(name));
-  FETTLE_TRY(const StartLine line, start_line_of(unit));
-  if (outranks_owner(unit, line)) {
-    return fail(Code::Refused, drop_in_path_of(name) +
-                                   " has the prefix `+` or `!`, which the unit no longer has. "
-                                   "Remove it from the `ExecStart=` there too.");
+/// Takes the decision of `fettle follow-unit` out of the variables. Nothing: that has not run.
+std::optional<UnitStart> take_decision(Variables& variables) {
+  const auto line = variables.extract(kStartLineVariable);
+  const auto why = variables.extract(kUnwatchedVariable);
+  for (const char* name : {kStartLineVariable, kUnwatchedVariable})
+    unsetenv(name);  // NOLINT(concurrency-mt-unsafe): there is one thread
+  if (line.empty() || why.empty()) return std::nullopt;
+  return UnitStart{line.mapped(), why.mapped()};
+}
+
+/// The unit's user may not steer the gateway, so the engine moves only if that has its port.
+UnitStart decide_alone(const std::string& name, const Move& move) {
+  UnitStart start;
+  const auto sockets = read_listening("/proc/self");
+  if (std::ranges::none_of(
+          sockets, [&](const auto& one) { return one.second.port == move.listen.front().port; })) {
+    start.why_unwatched = "The gateway does not listen at " + addresses_text(move.listen) + ".";
   }
-  return expand_command(line, name, variables);
+  const UnitFiles unit = read_unit_files(name).value_or(UnitFiles{});
+  const auto line = start_line_of(unit);
+  if (line && outranks_owner(unit, *line))
+    return {.why_unwatched = drop_in_path_of(name) + " has a prefix that the unit no longer has."};
+  start.line = line ? line->prefixes + line->command : "";
+  return start;
 }
 
 /// systemd looks for a program without a slash in fixed folders, whatever `PATH` says.
@@ -44,6 +60,13 @@ int become(Words command) {
   return kExitNotExecuted;
 }
 
+Result<Words> words_of_start(const UnitStart& start, const std::string& unit,
+                             const Variables& variables) {
+  const UnitFiles files{.files = {{.text = "[Service]\nExecStart=" + start.line}}};
+  FETTLE_TRY(const StartLine line, start_line_of(files));
+  return expand_command(line, unit, variables);
+}
+
 }  // namespace
 
 int exec_unit(const Words& arguments) {
@@ -52,21 +75,21 @@ int exec_unit(const Words& arguments) {
   if (!move) return say({Code::Invalid, "exec-unit is only for the drop-in of setup --in-place."});
   InPlaceHost host = this_host();
   host.output_of = [](const Words&) { return std::string(); };
-  add_move_variables(*move, host.environment);
-  const auto owners = read_owners_command(arguments[0], host.environment);
-  if (!owners && owners.error().code == Code::Refused) return say(owners.error());
+  const std::optional<UnitStart> decided = take_decision(host.environment);
+  const UnitStart start = decided ? *decided : decide_alone(arguments[0], *move);
+  const bool moves = start.why_unwatched.empty();
+  if (!moves && start.line.empty()) return say({Code::Refused, start.why_unwatched});
+  if (moves) add_move_variables(*move, host.environment);
+  const auto owners = words_of_start(start, arguments[0], host.environment);
   if (!owners) log_for_unit("Starting the drop-in's copy of the command: " + owners.error().what);
-  InPlaceWish wish{owners.value_or(Words(arguments.begin() + 3, arguments.end())),
-                   move->engine.port};
-  wish.engine_host = move->engine.host;
-  const auto stated = plan_unit_command(wish, host);
-  if (stated && stated->listen != move->listen && stated->listen.front() != move->engine) {
-    log_for_unit("The unit names " + addresses_text(stated->listen) +
-                 ", but its clients' address is still " + addresses_text(move->listen) +
-                 ". See: fettle doctor");
+  const Words command = owners.value_or(Words(arguments.begin() + 3, arguments.end()));
+  if (!moves) {
+    log_for_unit("The engine runs at its own address, without Fettle. " + start.why_unwatched);
+    return become(command);
   }
-  wish.listen = move->listen.front();
-  InPlace plan = plan_unit_command(wish, host).value_or(InPlace{.command = wish.command});
+  InPlaceWish wish{command, move->engine.port, move->listen.front()};
+  wish.engine_host = move->engine.host;
+  InPlace plan = plan_unit_command(wish, host).value_or(InPlace{.command = command});
   add_move_variables(*move, plan.variables);
   for (const auto& [name, value] : plan.variables)
     setenv(name.c_str(), value.c_str(), 1);  // NOLINT(concurrency-mt-unsafe): there is one thread

@@ -1,5 +1,6 @@
 #include "cli/setup/unit/find_units.h"
 
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -8,6 +9,8 @@
 
 #include "cli/commands/service.h"
 #include "cli/setup/ask.h"
+#include "cli/setup/unit/follow_unit.h"
+#include "cli/setup/unit/unit_start.h"
 #include "core/model/unit_name.h"
 #include "io/loop/files.h"
 #include "io/net/whereabouts.h"
@@ -38,6 +41,13 @@ bool is_readable_by_all(const std::string& path) {
     if (stat(at.c_str(), &entry) != 0 || (entry.st_mode & needed) == 0) return false;
   }
   return !failed;
+}
+
+/// By this credential, a drop-in of 0.7.0 passes a private unit file to the unit's user.
+std::string credential_for(std::string path) {
+  std::ranges::replace_if(
+      path, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
+  return "fettle" + path;
 }
 
 Result<UnitFile> read_unit_file(const std::string& unit, const std::string& path) {
@@ -106,6 +116,9 @@ EngineUnit read_engine_unit(const std::string& name) {
     return unit;
   }
   unit.files = std::move(*files);
+  const std::string user = setting_of(unit.files, "User");
+  if (const passwd* account = getpwnam(core::with_specifiers(user, name).value_or("").c_str()))
+    unit.home = account->pw_dir;
   std::error_code unknown;
   const std::string& path = unit.files.files.front().path;
   if (!std::filesystem::equivalent(path, unit.properties["FragmentPath"], unknown))
@@ -187,13 +200,13 @@ Words find_moved_units() {
   return units;
 }
 
-EngineUnits read_moved_units() {
+EngineUnits read_moved_units(const Words& names) {
   std::error_code unknown;
   EngineUnits units{.program = std::filesystem::read_symlink("/proc/self/exe", unknown),
                     .host = this_host()};
   units.host.read_file = read_if_regular;
   units.host.output_of = [](const Words&) { return std::string(); };
-  for (const std::string& name : find_moved_units()) units.by_name[name] = read_engine_unit(name);
+  for (const std::string& name : names) units.by_name[name] = read_engine_unit(name);
   return units;
 }
 
@@ -240,10 +253,11 @@ void add_engine_units(Found& found) {
 }
 
 Words changes_of_moved_units() {
+  if (geteuid() != 0) return {};  // only root reads all of their files
   const EngineUnits units = read_moved_units();
   Words changes;
   for (const auto& [name, unit] : units.by_name) {
-    if (geteuid() != 0 && !unit.problem.empty()) continue;  // only root reads all of its files
+    if (!why_unit_is_unwatched(name).empty()) continue;  // fettled reports that
     std::ranges::copy(changes_since_move(unit, units), std::back_inserter(changes));
   }
   return changes;

@@ -15,8 +15,7 @@ Variables show_unit(const std::string& unit, const std::string& properties);
 /// The names of the units whose drop-in has Fettle's heading.
 Words find_moved_units();
 
-/// The units of find_moved_units().
-EngineUnits read_moved_units();
+EngineUnits read_moved_units(const Words& names = find_moved_units());
 
 /// Adds the units of `found.servers`. An engine that was moved is then listed at its former
 /// address, so that a repeated setup makes the same proposal.
@@ -26,7 +25,7 @@ void add_engine_units(Found& found);
 /// engines, which may listen at ports that setup would not query.
 Options with_moved_engines(const Found& found, Options options);
 
-/// How the units have changed since their move, in sentences.
+/// What will keep Fettle from each unit's next start, in sentences.
 Words changes_of_moved_units();
 
 /// Adds each of those as a warning to the response of /v1/doctor.

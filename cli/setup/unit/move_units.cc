@@ -9,6 +9,7 @@
 #include "cli/setup/ask.h"
 #include "cli/setup/steps.h"
 #include "cli/setup/unit/find_units.h"
+#include "cli/setup/unit/follow_unit.h"
 #include "cli/setup/unit/start_watch.h"
 #include "cli/setup/write.h"
 #include "io/loop/files.h"
@@ -61,6 +62,8 @@ Status await_unit(const UnitMove& one, const std::string& invocation, const Opti
   std::fprintf(stderr, "Waiting until %s serves. Ctrl-C undoes the setup.\n", one.unit.c_str());
   StartWatch watch(invocation, io::Loop::now());
   for (;;) {
+    if (const std::string why = why_unit_is_unwatched(one.unit); !why.empty())
+      return fail(Code::Io, why);
     Variables now = show_unit(one.unit, kStartProperties);
     if (now["ActiveState"] == "active" && serves_in_place(one.move, options)) return {};
     if (const Status goes_on = watch.update(now, io::Loop::now()); !goes_on) {
@@ -103,6 +106,8 @@ class Relocation {
       FETTLE_CHECK(put_file(one.drop_in, one.drop_in.text));
       written.push_back(one.drop_in.path);
     }
+    FETTLE_CHECK(update_follow_unit());
+    const io::Descriptor announced = announce_setup();
     FETTLE_CHECK(systemctl({"daemon-reload"}));
     FETTLE_CHECK(systemctl({"stop", "fettled"}));  // it would take the restarts for faults
     FETTLE_CHECK(start_gateway());
@@ -147,14 +152,16 @@ class Relocation {
       if (has(written, file.path)) step(put_file(file, file.before));
     }
     forget_addresses();
+    step(update_follow_unit());
     step(systemctl({"daemon-reload"}));
-    for (const auto& [unit, invocation] : restarted_) {
-      step(systemctl({"reset-failed", "--", unit}));  // its failed starts count against a limit
-      step(systemctl({"restart", "--no-block", "--", unit}));
-    }
     for (auto& [service, was] : services_) {
       if (was["UnitFileState"] == "disabled") step(systemctl({"--quiet", "disable", service}));
       if (was["ActiveState"] == "active") step(systemctl({"start", service}));
+    }
+    // Only now, because a unit that was moved before would start without a stopped gateway.
+    for (const auto& [unit, invocation] : restarted_) {
+      step(systemctl({"reset-failed", "--", unit}));  // its failed starts count against a limit
+      step(systemctl({"restart", "--no-block", "--", unit}));
     }
     return errors;
   }

@@ -4,6 +4,7 @@
 
 #include "cli/commands/service.h"
 #include "cli/setup/unit/find_units.h"
+#include "cli/setup/unit/follow_unit.h"
 #include "cli/setup/write.h"
 
 namespace fettle::cli::setup {
@@ -21,6 +22,7 @@ Status restore_units(Words& report) {
     report.push_back("Removed " + path + ".");
     units.push_back(unit);
   }
+  succeeds(update_follow_unit());
   if (units.empty() || access("/run/systemd/system", F_OK) != 0) return result;
   if (!succeeds(run_system_program({"systemctl", "daemon-reload"}))) return result;
   for (const std::string& unit : units) {

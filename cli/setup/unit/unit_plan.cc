@@ -40,7 +40,9 @@ Status take_address(const Found& found, Service& service, std::set<std::uint16_t
   const EngineUnit& unit = found.units.by_name.at(node.asked.unit);
   FETTLE_TRY(UnitMove move, plan_move(unit, found.units, port_for_engine(node.address.port, used)));
   const core::Address& listen = move.move.listen.front();
-  if (listen.port != node.address.port && found.ports.contains(listen.port)) {
+  const Listener* holder = listener_at(found.listeners, listen);
+  const bool is_followed = holder != nullptr && holder->unit == kGatewayUnit;
+  if (listen.port != node.address.port && found.ports.contains(listen.port) && !is_followed) {
     return fail(Code::Invalid, move.unit + " now names the port " + std::to_string(listen.port) +
                                    ", at which another program listens.");
   }
@@ -50,10 +52,6 @@ Status take_address(const Found& found, Service& service, std::set<std::uint16_t
   service.in_place = true;
   service.listen = listen;
   service.also_listen.assign(move.move.listen.begin() + 1, move.move.listen.end());
-  if (unit.files.drop_in) {
-    const Words changes = changes_since_move(unit, found.units);
-    plan.notes.insert(plan.notes.end(), changes.begin(), changes.end());
-  }
   if (!unit.api_key.empty() && !service.has_key) {
     service.own_secret = key_secret_of(move.unit);
     File secret{kSecretsFolder + service.own_secret, unit.api_key + "\n", true};
