@@ -84,6 +84,7 @@ gateway::ServiceConfig ServiceList::config(const gateway::ServiceConfig& saved) 
     server.name = servers.at(name);
     server.host = node.follows_container ? container_host(*this, server) : node.address.host;
     server.port = node.address.port;
+    server.last_resort = node.last_resort;
     server.tls.reset();
     if (const core::TlsSpec& tls = watch.tls; !tls.ca.empty()) {
       const bool by_name = tls.server_name.empty() && node.follows_container;

@@ -47,7 +47,7 @@ Estimate::Estimate(const Servers& pool, const Demand& demand, Time now)
     if (!server->must_load(demand.model)) queued_ += server->work.queueing.sum;
     has_queue_ = has_queue_ || server->judged().has_queue;
     evicts_ = evicts_ || server->work.evictions(now) > 0;
-    weight_ = std::max(weight_, server->weight);
+    weight_ = std::max(weight_, server->share());
   }
   reading_ = recent.with(reading.with(guess, kGuessBytes), kGuessBytes);
   serving_ = serving.with(kServingGuess, kGuessWeight);
@@ -136,7 +136,7 @@ double Estimate::saved_at(const Server& server) const {
 
 double Estimate::at(const Server& server) const {
   const Workload::Plan plan = plan_at(server);
-  const double share = static_cast<double>(std::max(server.weight, 1U)) / weight_;
+  const double share = static_cast<double>(std::max(server.share(), 1U)) / weight_;
   return (wait_at(server, plan) / share) + plan.reads_for + move_to(server, plan) +
          eviction_at(server);
 }

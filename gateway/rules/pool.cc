@@ -17,7 +17,7 @@ bool suits(const Server& server, const Need& need, Time now) {
   if (!server.is_usable() || is_among(need.excluded, server)) return false;
   if (need.version && !is_same_version(server.config.version, *need.version)) return false;
   if (!need.only.empty() && std::ranges::count(need.only, server.config.name) == 0) return false;
-  if (need.second && (server.weight == 0 || server.is_stalled() || server.judged().slow)) {
+  if (need.second && (server.share() == 0 || server.is_stalled() || server.judged().slow)) {
     return false;
   }
   if (need.second && server.judged().avoided) return false;
@@ -48,7 +48,7 @@ Servers Pool::best_for(const Need& need, Time now) const {
   const auto rank = [&](const Server& server) {
     return std::tuple(is_listed && server.lacks(need.demand.model),
                       avoids_stalls && server.is_stalled(), server.judged().avoided,
-                      server.admin != Admin::Ready, server.weight == 0,
+                      server.admin != Admin::Ready, server.share() == 0,
                       is_among(need.tried, server), server.is_doubted(), now < server.full_until);
   };
   Servers best;
@@ -72,7 +72,7 @@ std::shared_ptr<Server> Pool::among(const Servers& candidates, const Demand& dem
   constexpr double kOwedMax = 4.0 / ServerConfig::kWeight;
   best->turn = std::max(best->turn, turn_ - kOwedMax);
   turn_ = std::max(turn_, best->turn);
-  best->turn += 1.0 / std::max(best->weight, 1U);
+  best->turn += 1.0 / std::max(best->share(), 1U);
   return best;
 }
 
@@ -109,6 +109,18 @@ bool Pool::has_room(const Need& need, Time now) const {
 }
 
 bool Pool::has_usable() const { return std::ranges::any_of(servers, &Server::is_usable); }
+
+void Pool::set_unattended(bool is_unattended) {
+  const auto serves = [](const auto& server) {
+    return server->admin == Admin::Ready && server->is_reachable() && !server->is_stalled();
+  };
+  const bool none_is_left = is_unattended && std::ranges::none_of(servers, serves);
+  for (const auto& server : servers) {
+    server->is_unattended = is_unattended;
+    server->stands_in = none_is_left && server->config.last_resort;
+    if (server->stands_in) server->vacates = false;
+  }
+}
 
 void Pool::doubt_lost_hosts() {
   for (const auto& lost : servers) {

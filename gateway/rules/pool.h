@@ -47,6 +47,8 @@ class Pool {
   /// A server that suits, and is not full.
   [[nodiscard]] bool has_room(const Need& need, Time now) const;
   [[nodiscard]] bool has_usable() const;
+  /// Without fettled, diversions lapse, and the last resorts serve while no other server can.
+  void set_unattended(bool is_unattended);
   /// Doubts the servers on the host of one that has just become unreachable. Else a request would
   /// wait for a connection to each of them in turn.
   void doubt_lost_hosts();

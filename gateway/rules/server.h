@@ -51,7 +51,13 @@ class Server final : public ServerEvents {
 
   /// New requests may go there.
   [[nodiscard]] bool is_usable() const { return is_in_traffic() && is_reachable(); }
-  [[nodiscard]] bool is_in_traffic() const { return admin == Admin::Ready || judged_.spare; }
+  [[nodiscard]] bool is_in_traffic() const {
+    return admin == Admin::Ready || judged_.spare || stands_in;
+  }
+  /// Its weight for new requests. A diversion lapses without fettled, which alone could end it.
+  [[nodiscard]] std::uint32_t share() const {
+    return weight == 0 && is_unattended ? last_weight : weight;
+  }
   [[nodiscard]] bool is_reachable() const {
     return !config.host.empty() && (health_ == Health::Responds || health_ == Health::Blocks);
   }
@@ -141,7 +147,10 @@ class Server final : public ServerEvents {
   ServerConfig config;
   Admin admin;
   std::uint32_t weight = ServerConfig::kWeight;
+  std::uint32_t last_weight = ServerConfig::kWeight;  // that was above 0
   bool vacates = false;  // see SetServer
+  bool is_unattended = false;  // fettled has sent no Suspicions for their kValidFor
+  bool stands_in = false;      // it is in traffic as ServerConfig::last_resort
 
   Time full_until;
   Workload work;

@@ -18,7 +18,9 @@ void in_turn(const auto& exchanges, auto& next, std::size_t count, const auto& v
 }  // namespace
 
 Service::Service(Outside& outside, std::uint64_t& attempt_ids)
-    : outside_(outside), attempt_ids_(attempt_ids) {}
+    : outside_(outside),
+      attempt_ids_(attempt_ids),
+      suspicions_until_(outside.now() + Suspicions::kValidFor) {}
 
 void Service::configure(ServiceConfig config) {
   std::map<std::string, std::shared_ptr<Server>> old;
@@ -164,6 +166,7 @@ void Service::wake() {
 
 void Service::settle() {
   const Time now = outside_.now();
+  pool.set_unattended(!suspicions_until_);
   if (pool.has_usable()) {
     no_server_since_.reset();
   } else if (!no_server_since_) {

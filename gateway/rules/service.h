@@ -97,6 +97,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   bool serving_queue_ = false;
   bool checked_ = false;  // a check has ended, or a suspicion has changed
 
+  /// Nothing: fettled is away. After the gateway's start it gets that long to come.
   std::optional<Time> suspicions_until_;
   bool recovering_ = false;
   std::optional<Duration> repair_takes_;

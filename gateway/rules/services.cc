@@ -135,6 +135,7 @@ Status Services::carry_out(const SetServer& order, Reply& /*reply*/) {
   FETTLE_TRY(Server * server, find(order.service, order.server));
   server->admin = order.admin.value_or(server->admin);
   server->weight = order.weight.value_or(server->weight);
+  if (server->weight > 0) server->last_weight = server->weight;
   server->vacates = (server->vacates || order.vacate) && server->admin != Admin::Ready;
   services_.at(order.service)->wake();
   return {};

@@ -2,21 +2,14 @@
 
 #include <algorithm>
 
-#include "core/health/agreement.h"
 #include "core/health/director_hosts.h"
 #include "core/model/spec/gateway_watch.h"
 #include "core/paging/outbox.h"
+#include "core/repair/next/gateway_watches.h"
 #include "core/state/maintained_hosts.h"
 
 namespace fettle::group {
 namespace {
-
-/// An operator's order stands, and no response is better than a wrong one.
-bool is_spare(const core::NodeState& node) {
-  if (node.admin == core::Admin::InService && node.role != core::NodeRole::Standby) return false;
-  if (core::is_bad(node.verdict) && core::computes_wrongly(node.cause)) return false;
-  return node.wanted_back || !core::kept_out_by_person(node);
-}
 
 /// The route's receiver comes first.
 std::vector<core::ReceiverSpec> receivers_in_order(const core::Spec& spec) {
@@ -48,7 +41,7 @@ wire::Fallback fallback_of(const core::State& state, const std::string& agent) {
       continue;
     has_gateway = true;
     for (const core::NodeSpec& node : service.nodes) {
-      if (is_spare(state.nodes.at(node.name))) fallback.spare.insert(node.name);
+      if (core::may_serve_while_out(state.nodes.at(node.name))) fallback.spare.insert(node.name);
     }
   }
   if (has_gateway && has_one_voter(state)) fallback.receivers = receivers_in_order(state.spec);

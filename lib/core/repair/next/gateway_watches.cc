@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/health/agreement.h"
 #include "core/health/hangs.h"
 #include "core/health/outages.h"
 #include "core/repair/next/next_act.h"
@@ -63,7 +64,19 @@ bool is_away_with_hosts(const State& state, const ServiceSpec& service) {
   });
 }
 
+/// Maintenance is an operator's will, also where a window has begun it.
+bool is_last_resort(const ServiceSpec& service, const NodeState& node) {
+  return !service.observes && node.role != NodeRole::Standby && node.admin != Admin::Maintenance &&
+         node.owner == Owner::Fettle && may_serve_while_out(node);
+}
+
 }  // namespace
+
+bool may_serve_while_out(const NodeState& node) {
+  if (node.admin == Admin::InService && node.role != NodeRole::Standby) return false;
+  if (is_bad(node.verdict) && computes_wrongly(node.cause)) return false;
+  return node.wanted_back || !kept_out_by_person(node);
+}
 
 GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
   GatewayWatch watch{.engine = service.engine,
@@ -82,7 +95,8 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
                               .healthy = node.verdict == Verdict::Healthy,
                               .hangs = has_proven_hang(state, service, spec.name),
                               .may_return = node.verdict == Verdict::Down && node.proven &&
-                                            spec.unit.empty() && !kept_out_by_person(node)};
+                                            spec.unit.empty() && !kept_out_by_person(node),
+                              .last_resort = is_last_resort(service, node)};
     watch.planned_start = is_starting_in_place(state, spec.name);
     if (watch.planned_start && state.level >= kGateOutageWatch)
       watch.usual_start = usual_start(state, spec.name);
