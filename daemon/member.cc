@@ -275,6 +275,7 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
     };
   }
   config.reserve = member->reserve_;
+  config.keeps_firewall = files.path == "/etc/fettle/fettled.yaml";
   config.add_host = std::bind_front(&Member::add_host, member.get());
   member->work_ = std::make_unique<Work>(member->work_loop_, *member->disk_, *member->parser_,
                                          *member->host_store_, std::move(config));

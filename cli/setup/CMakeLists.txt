@@ -19,5 +19,5 @@ fettle_library(setup
     override/project_commands.cc override/project_folder.cc
     adopt/adopt.cc adopt/running_up.cc parts/find_parts.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
-    unit/exec_unit.cc unit/find_units.cc unit/follow_unit.cc unit/move_units.cc unit/restore_units.cc
+    unit/closed_ports.cc unit/exec_unit.cc unit/find_units.cc unit/follow_unit.cc unit/move_units.cc unit/restore_units.cc
   LINKS fettle_proposal fettle_cli fettle_gateway_protocol)

@@ -16,6 +16,7 @@
 #include "cli/setup/override/override_setup.h"
 #include "cli/setup/report.h"
 #include "cli/setup/steps.h"
+#include "cli/setup/unit/closed_ports.h"
 #include "cli/setup/unit/find_units.h"
 #include "cli/setup/unit/move_units.h"
 #include "cli/setup/write.h"
@@ -132,6 +133,7 @@ Status set_up(const Common& common, Options options, const NamedServers& named,
   FETTLE_TRY(Plan plan, adopter.propose(options, found));
   if (plan.founds_group) FETTLE_CHECK(add_certificates(plan));
   check_data(plan);
+  plan_closed_ports(plan);
   if (plan.spec && plan.obstacle.empty()) {
     const Status fits = check_surroundings(*plan.spec, plan.member, plan.notes);
     if (!fits) plan.obstacle = fits.error().what;

@@ -223,6 +223,8 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
   FETTLE_TRY(server_, api::Server::start(loop_, *this, api));
   directors_.look();
   containers_.configure(config_.allow, config_.container_socket);
+  if (config_.keeps_firewall)
+    firewall_ = std::make_unique<FirewallKeeper>(loop_, parser_, *this, config_.self);
   data_disk_.measure();
   counting_.start_repeating(core::Behind::kWindow, [this] {
     behind_.take(observer_.counts(), io::thread_worked());
@@ -235,6 +237,7 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     triggers_.tick();
     warnings_.merge(triggers_.problems());
     warnings_.merge(observer_.start_obstacles());
+    if (firewall_ != nullptr) warnings_.merge(firewall_->problems());
     warnings_.merge(data_disk_.problems());
     warnings_.merge(units_.problems());
     units_.read();
@@ -359,6 +362,7 @@ void Work::close() {
   judging_.stop();
   telling_time_.stop();
   leaderless_.stop();
+  firewall_.reset();
   server_.reset();
   diverter_.end_all();
   directors_.leave();

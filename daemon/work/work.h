@@ -17,6 +17,7 @@
 #include "daemon/work/container_check.h"
 #include "daemon/work/data_disk.h"
 #include "daemon/work/director_watcher.h"
+#include "daemon/work/firewall_keeper.h"
 #include "daemon/work/held_file.h"
 #include "daemon/work/leaderless/leaderless.h"
 #include "daemon/work/observer.h"
@@ -47,6 +48,7 @@ struct WorkConfig {
   std::function<void(std::uint64_t digest, std::function<void()> then)> before_apply;
   std::function<void(api::HostRequest, std::function<void(Result<std::string>)>)> add_host{};
   std::shared_ptr<store::Reserve> reserve{};  // of the data directory; required
+  bool keeps_firewall = false;                // this is the system's daemon
 };
 
 class Work final : public api::Backend {
@@ -78,6 +80,7 @@ class Work final : public api::Backend {
   void change_members(api::MemberChange change,
                       std::function<void(Result<std::string>)> done) override;
   void add_host(api::HostRequest request, std::function<void(Result<std::string>)> done) override {
+    if (firewall_ != nullptr) firewall_->admit_joining(request.member, request.caller.from);
     config_.add_host(std::move(request), std::move(done));
   }
   void transfer(std::string to, std::function<void(Result<std::string>)> done) override;
@@ -160,6 +163,7 @@ class Work final : public api::Backend {
   core::Behind behind_;
   DataDisk data_disk_;
   UnitReports units_{loop_, parser_, config_.self};
+  std::unique_ptr<FirewallKeeper> firewall_;
   io::Timer counting_;
   io::Timer judging_;
   io::Timer readying_;
