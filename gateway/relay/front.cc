@@ -9,6 +9,7 @@
 
 #include "core/model/model.h"
 #include "gateway/relay/log.h"
+#include "io/net/lingering_port.h"
 
 namespace fettle::gateway {
 namespace {
@@ -75,8 +76,11 @@ Result<std::unique_ptr<io::Listener>> Front::open(const std::string& listen) {
   };
   if (auto inherited = inherited_.extract(listen)) {
     FETTLE_CHECK(listener->listen_on(inherited.mapped().get(), on_accept));
-  } else {
-    FETTLE_CHECK(listener->listen_tcp(*parse_listen(listen), on_accept));
+  } else if (const Status bound = listener->listen_tcp(*parse_listen(listen), on_accept); !bound) {
+    const io::Descriptor taken = io::take_lingering_port(*parse_listen(listen), kAcceptBacklog);
+    if (taken.get() < 0) return std::unexpected(bound.error());
+    listener = std::make_unique<io::Listener>(side_.loop, kAcceptBacklog);
+    FETTLE_CHECK(listener->listen_on(taken.get(), on_accept));
   }
   ignore_connections(listener->tcp_descriptor(), is_handing_over());  // it may be inherited so
   io::store_socket(listen, listener->tcp_descriptor());
