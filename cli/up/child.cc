@@ -42,6 +42,13 @@ Child::Child(io::Loop& loop, std::vector<std::string> argv, std::vector<std::str
       processes_(loop),
       restart_(loop) {}
 
+void Child::pass(io::Descriptor descriptor, const std::string& variable) {
+  if (descriptor.get() < 0) return;
+  passed_ = std::move(descriptor);
+  command_.passed = passed_.get();
+  command_.environment.push_back(variable + "=" + std::to_string(io::kPassedDescriptor));
+}
+
 void Child::start() {
   started_ = io::Loop::now();
   unfinished_line_.clear();
@@ -61,6 +68,8 @@ bool Child::signal(int number) const { return process_ && process_->signal(numbe
 
 void Child::stop() {
   stopped_ = true;
+  passed_.reset();
+  command_.passed = -1;
   restart_.stop();
   if (!signal(SIGTERM)) process_.reset();
 }

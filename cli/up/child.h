@@ -30,6 +30,9 @@ class Child {
   Child(io::Loop& loop, std::vector<std::string> argv, std::vector<std::string> environment,
         Events events);
 
+  /// From its next start on, the program has that descriptor, and `variable` names its number.
+  /// stop() closes this process's copy.
+  void pass(io::Descriptor descriptor, const std::string& variable);
   void start();
   /// False: it does not run just now.
   [[nodiscard]] bool signal(int number) const;
@@ -45,6 +48,7 @@ class Child {
   std::string name_;
   /// It is run even after a package has replaced it: the processes must be of one release.
   io::Descriptor program_;
+  io::Descriptor passed_;
   io::ProcessCommand command_;
   Events events_;
   io::Processes processes_;

@@ -8,6 +8,7 @@
 #include "gateway/formats/proof.h"
 #include "gateway/protocol/json_lines.h"
 #include "gateway/protocol/model_differences.h"
+#include "io/net/socket_store.h"
 
 namespace fettle::cli::up {
 namespace {
@@ -65,7 +66,11 @@ void RunningMember::use_files(std::vector<std::string> services) {
   // After the crash of an earlier session, no failure here may end the engine.
   phase_ = SharedState::get().watched.exchange(true) ? Phase::Serving : Phase::Starting;
   poll_.start_repeating(kPollEvery, [this] { poll(); });
-  if (has_gateway_) gateway_.start();
+  if (has_gateway_) {
+    // Its ports stay open through its crash, and clients wait for the next process.
+    gateway_.pass(io::make_socket_queue(), io::kSocketQueueVariable);
+    gateway_.start();
+  }
   if (phase_ != Phase::Stopping) fettled_.start();
 }
 

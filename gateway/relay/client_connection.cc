@@ -121,10 +121,9 @@ void ClientConnection::tunnel(std::unique_ptr<ServerPort> server) {
   tunnel_->from_client(std::exchange(unread_, {}));
 }
 
-/// It has no end of its own, so a process that is ending closes it in a pause.
+/// It has no end of its own, so a stop does not wait for it. It outlasts an upgrade.
 bool ClientConnection::is_tunnel_over(Time now) const {
-  return now - received_at_ >= side_.last_idle.value_or(kRequestWithin) ||
-         (side_.last_idle && now - reads_since_ >= kRequestWithin);
+  return now - received_at_ >= kRequestWithin || side_.last_idle == Duration{0};
 }
 
 /// `ollama create` uploads a whole model.

@@ -63,6 +63,7 @@ class ClientConnection final : public ClientPort,
   /// Resets the connection, unless it has its response.
   void break_off();
   [[nodiscard]] bool has_written_all() const { return stream_.backlog() == 0; }
+  [[nodiscard]] bool is_websocket() const { return reads_ == Reads::Tunnel; }
 
  private:
   enum class Reads : std::uint8_t { Nothing, Head, Body, Later, Tunnel, NoMore };

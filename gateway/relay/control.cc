@@ -74,7 +74,7 @@ void Control::serve(const std::shared_ptr<Connection>& connection) {
     if (end == std::string::npos) break;
     const std::string line = connection->unread.substr(0, end + 1);
     connection->unread.erase(0, end + 1);
-    if (connection->is_older) {
+    if (connection->is_older && !line.starts_with(R"({"follow":)")) {
       line.starts_with(kRecordLine) ? on_record(spans::member(line, "record")) : add_reports(line);
       continue;
     }

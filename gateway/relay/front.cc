@@ -56,7 +56,16 @@ void Front::follow_services() {
     listeners_.insert_or_assign(listen, std::move(opened));
   }
   inherited_.clear();
+  queue_listeners();
   side_.descriptors.listeners = listeners_.size();
+}
+
+void Front::queue_listeners() {
+  std::map<std::string, int> sockets;
+  for (const auto& [listen, listener] : listeners_) {
+    if (listener) sockets.emplace(listen, (*listener)->tcp_descriptor());
+  }
+  if (std::exchange(queued_, sockets) != sockets) io::queue_sockets(sockets);
 }
 
 void Front::close_unwanted(const std::set<std::string>& wanted) {
@@ -145,6 +154,10 @@ void Front::listen_again(OpenSockets sockets) {
   side_.last_idle.reset();
   inherited_ = std::move(sockets);
   follow_services();
+}
+
+bool Front::has_only_websockets() const {
+  return std::ranges::all_of(clients_, [](const auto& one) { return one.second->is_websocket(); });
 }
 
 bool Front::is_handing_over() const {

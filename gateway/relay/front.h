@@ -37,8 +37,10 @@ class Front final : public Pinned {
   /// still has clients.
   void follow_maintenance(bool older_runs);
   [[nodiscard]] bool has_clients() const { return !clients_.empty(); }
+  [[nodiscard]] bool has_only_websockets() const;
 
  private:
+  void queue_listeners();
   void close_unwanted(const std::set<std::string>& wanted);
   Result<std::unique_ptr<io::Listener>> open(const std::string& listen);
   void accept(const std::string& listen, uv_stream_t* listener);
@@ -50,6 +52,7 @@ class Front final : public Pinned {
   ClientSide side_;
   OpenSockets inherited_;
   std::map<std::string, Result<std::unique_ptr<io::Listener>>> listeners_;
+  std::optional<std::map<std::string, int>> queued_;  // by io::queue_sockets()
   std::unordered_map<const ClientConnection*, std::shared_ptr<ClientConnection>> clients_;
 };
 

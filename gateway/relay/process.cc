@@ -42,7 +42,7 @@ Process::Process(ProcessOptions options, Handover handover)
             handle(std::move(order), respond);
           },
           [this](const Follow& older) {
-            adopt(older.pid);
+            adopt(older);
             return services_.saved();
           }),
       newer_(loop_, options_.socket, kOrderBytesMax,
@@ -66,6 +66,7 @@ Process::Process(ProcessOptions options, Handover handover)
 }
 
 Status Process::run() {
+  after_crash_ = access(options_.socket.c_str(), F_OK) == 0;  // each orderly end removes it
   FETTLE_CHECK(control_.listen(options_.socket));
   for (const Order& order : list_.load()) {
     const std::string error = carry_out(order).error;
@@ -117,7 +118,9 @@ void Process::handle(Result<Order> order, const Control::Respond& respond) {
     control_.pass_on(*order);
   reply.process = id_;
   reply.version = options_.version;
-  reply.older_runs = !older_.empty();
+  reply.older_runs = std::ranges::any_of(
+      older_, [this](pid_t pid) { return !with_only_websockets_.contains(pid); });
+  reply.after_crash = after_crash_;
   reply.save_fails = list_.failure();
   if (reply.status && !reply.status->listen.empty())
     reply.status->listen_fails = front_.failure_at(reply.status->listen);
@@ -224,6 +227,7 @@ void Process::become_older() {
   renew_in_child(loop_);
   freeze_guard_.leave_systemd();
   phase_ = Phase::Older;
+  stops_at_ = io::Loop::now() + kRequestWithin;
   is_child_ = true;
   services_.requests()->on_end.emplace_back([this](const RequestRecord& record) {
     newer_.write(std::string(Control::kRecordLine) + to_json(record) + "}\n");
@@ -232,17 +236,29 @@ void Process::become_older() {
 }
 
 /// After a restart or a crash, an older process is no child of this one. A stop must reach it too.
-void Process::adopt(std::uint64_t pid) {
-  const auto older = static_cast<pid_t>(pid);
+void Process::adopt(const Follow& order) {
+  const auto older = static_cast<pid_t>(order.pid);
+  if (order.only_websockets) with_only_websockets_.insert(older);
   if (older <= 1 || older == getpid() || std::ranges::count(older_, older) > 0) return;
   older_.push_back(older);
   if (phase_ == Phase::Stopping) kill(older, SIGTERM);
 }
 
+/// It repeats the order once it has only WebSockets. No request can begin after that.
+void Process::follow_newer() {
+  const bool is_news = !has_only_websockets_ && front_.has_only_websockets();
+  has_only_websockets_ = has_only_websockets_ || is_news;
+  const std::string line = to_line(Follow{.older = true,
+                                          .pid = static_cast<std::uint64_t>(getpid()),
+                                          .only_websockets = has_only_websockets_});
+  if (is_news && front_.has_clients()) newer_.write(line);
+  newer_.open(line);
+}
+
 void Process::tick() {
   const Time now = io::Loop::now();
   const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
-  if (is_child_) newer_.open(to_line(Follow{true, static_cast<std::uint64_t>(getpid())}));
+  if (is_child_) follow_newer();
   services_.tick();
   front_.follow_maintenance(!older_.empty());
   if (now >= stops_at_) services_.fail_all(Lost::Shutdown);
@@ -255,6 +271,8 @@ void Process::tick() {
     if (phase_ != Phase::Stopping) budgets_.tick();
     if (!is_child_) list_.retry();
     reap(older_);
+    std::erase_if(with_only_websockets_,
+                  [this](pid_t pid) { return !std::ranges::contains(older_, pid); });
   }
   const bool is_done = !front_.has_clients() && older_.empty();
   if (ends && (is_done || now - kLastWordsFor >= stops_at_)) loop_.stop();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -54,7 +55,8 @@ class Process final : public Pinned {
   Status upgrade();
   void restart();
   void become_older();
-  void adopt(std::uint64_t pid);
+  void follow_newer();
+  void adopt(const Follow& order);
   void stop(Duration within);
   void tick();
 
@@ -74,10 +76,13 @@ class Process final : public Pinned {
   SavedList list_;
   Front front_;
   std::vector<pid_t> older_;
+  std::set<pid_t> with_only_websockets_;  // of those
   io::Timer ticks_;
   io::Signals signals_;
   Phase phase_ = Phase::Serving;
   bool is_child_ = false;
+  bool has_only_websockets_ = false;  // as a child
+  bool after_crash_ = false;          // as in Reply
   Time stops_at_ = core::kNever;
   Time next_second_;
 };

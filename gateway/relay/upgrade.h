@@ -21,7 +21,8 @@ struct Handover {
   bool reloaded = false;     // this process began with an upgrade
 };
 
-/// Empty unless this process began with an upgrade, or follows another one under systemd.
+/// Empty unless this process began with an upgrade, or follows another one under systemd or
+/// `fettle up`.
 Handover take_handover();
 
 /// Does the program run at all, and is it a gateway? It blocks for up to 5 s.

@@ -1,6 +1,7 @@
 // systemd's file descriptor store holds a copy of each listening socket. So a port stays open
 // through a crash or a restart, and its connections wait for the next process. A socket unit would
-// need the addresses in advance, but they come from the spec. Without systemd nothing is stored.
+// need the addresses in advance, but they come from the spec. `fettle up` holds a queue
+// in its place, in which the sockets wait as a message. Without either, nothing is stored.
 #pragma once
 
 #include <map>
@@ -18,6 +19,13 @@ OpenSockets take_stored_sockets();
 
 /// systemd ignores a socket that it has already.
 void store_socket(const std::string& listen, int socket);
+
+/// Names the descriptor of that queue.
+inline constexpr const char* kSocketQueueVariable = "FETTLE_SOCKET_QUEUE";
+/// The sockets in it stay open while any process has it. It is not open after a failure.
+Descriptor make_socket_queue();
+/// Replaces all sockets in the queue, if this process has one. It takes the first 253.
+void queue_sockets(const std::map<std::string, int>& sockets);
 
 /// Closes the port at once, although systemd has a copy of the socket. systemd then drops that.
 void close_port(int socket);
