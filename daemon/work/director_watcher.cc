@@ -270,6 +270,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   }
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
+    if (survey) gateway_crashes_.polled(service, watched.gateway->last_reply());
     view.downtime = gateway_downtime(survey);
     view.left_until = watched.gateway->left_until();
     const directors::ServiceList& list = watched.gateway->list();

@@ -27,6 +27,7 @@
 #include "daemon/work/request_logs.h"
 #include "daemon/work/traffic_watcher.h"
 #include "directors/director.h"
+#include "directors/gateway/crash_witness.h"
 #include "directors/held.h"
 #include "io/loop/timer.h"
 
@@ -92,6 +93,7 @@ class DirectorWatcher {
   /// By service.
   std::map<std::string, api::RequestsHeard> requests_heard() const;
   std::map<std::string, api::GatewayMetrics> gateway_metrics() const;
+  directors::CrashWitness& gateway_crashes() { return gateway_crashes_; }
   /// How a node serves its users, if a director of its service is here.
   core::UsersSay users_say(const std::string& node) const;
 
@@ -155,6 +157,7 @@ class DirectorWatcher {
   GatewayHost gateway_host_;
   ServicePruner pruner_;
   std::optional<UptimeFile> uptime_;
+  directors::CrashWitness gateway_crashes_;
   bool has_spec_ = false;
   std::uint64_t salt_;                      // for the clients and paths in the gateway's reports
   bool asking_ = false;                     // for the watches

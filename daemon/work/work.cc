@@ -242,6 +242,7 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     warnings_.merge(units_.problems());
     units_.read();
     warnings_.merge(leaderless_.repair().report());
+    warnings_.merge(directors_.gateway_crashes().report(config_.self, io::Loop::now()));
     if (outage_news || warnings_ != before) tell_lacks();
     if (!ready_ || !open_alerts_.take_due(io::Loop::now())) return;
     ask_for_needs(

@@ -64,6 +64,7 @@ class GatewayService {
 
   [[nodiscard]] const std::string& name() const { return director_.name(); }
   [[nodiscard]] bool responds() const { return responds_; }
+  [[nodiscard]] const gateway::Reply& last_reply() const { return director_.last_reply(); }
   /// As DirectorView has it.
   [[nodiscard]] core::WallTime left_until() const {
     const std::optional<gateway::ServiceStatus>& status = director_.last_reply().status;

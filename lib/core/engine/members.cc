@@ -10,6 +10,7 @@
 #include "core/engine/recovery.h"
 #include "core/health/assignment.h"
 #include "core/health/dropped_jobs.h"
+#include "core/health/gateway_crashes.h"
 #include "core/health/gateway_traffic.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
@@ -191,6 +192,7 @@ void update_members(Applying& ap, const command::UpdateMembers& command) {
     if (!may_take(ap.state, facts)) continue;
     record_own_restarts(ap, facts);
     record_dropped_jobs(ap, facts);
+    record_gateway_crashes(ap, facts);
     if (keep_facts(ap.state, facts)) said.push_back(facts.name);
   }
   const LivenessNews news = take_liveness(ap.state, command.lost, command.back);

@@ -1,0 +1,36 @@
+#include "core/health/gateway_crashes.h"
+
+#include <string_view>
+
+#include "core/health/troubles.h"
+#include "core/paging/outbox.h"
+#include "core/paging/page_text.h"
+
+namespace fettle::core {
+namespace {
+
+constexpr std::string_view kGatewayCrashKey = "gateway-crash/";
+
+}  // namespace
+
+std::string gateway_crash_key(const std::string& process) {
+  return std::string(kGatewayCrashKey) + process;
+}
+
+void record_gateway_crashes(Applying& ap, const MemberFacts& facts) {
+  if (ap.state.level < kGateLoneGateway) return;
+  const auto known = ap.state.members.find(facts.name);
+  for (const auto& [key, text] : facts.lacks) {
+    if (!key.starts_with(kGatewayCrashKey)) continue;
+    if (known != ap.state.members.end() && known->second.lacks.contains(key)) continue;
+    const IncidentId id = open_service_incident(ap, kOwnService, "gateway_crash", text);
+    close_service_incident(ap, id, "the gateway on " + facts.name + " runs again");
+    queue_alert(ap, {.key = ap.state.cluster + "/" + std::to_string(id.value) + "-crash/firing/1",
+                     .receiver = ap.state.spec.route.receiver,
+                     .severity = Severity::Warning,
+                     .incidents = {id},
+                     .text = notice_text(text)});
+  }
+}
+
+}  // namespace fettle::core
