@@ -234,6 +234,30 @@ TEST(UnitMove, TheCopyOfAKeyIsPrivate) {
   }
 }
 
+TEST(UnitMove, TheEnginesOwnFileGivesItsAddressButNoKey) {
+  Found found = host_with("User=ai\nExecStart=/bin/llama-server\n",
+                          {{"/etc/passwd", "root:x:0:0::/root:/bin/sh\nai:x:9:9::/ai:/bin/sh\n"},
+                           {"/ai/.config/llama.cpp/config.ini", "port = 8001\napi-key = s3cret"}});
+  unit_in(found).is_moved = true;
+  EXPECT_EQ(plan_move(unit_in(found), found.units, 5555).value().move.listen.at(0).port, 8001);
+  EXPECT_EQ(api_key_of(unit_in(found).files, found.units.host), "");
+}
+
+TEST(UnitMove, TheOwnersVariablesMoveNoWorkerAndOpenNoComfyUi) {
+  const auto refusal_of = [](const std::string& command, const std::string& engine) {
+    Found found =
+        host_with("Environment=FETTLE_HOST=0.0.0.0 FETTLE_PORT=8000\nExecStart=" + command +
+                  " ${FETTLE_HOST} --port ${FETTLE_PORT}\n");
+    unit_in(found).engine = engine;
+    unit_in(found).listening = {{"0.0.0.0", 8000}};
+    const auto move = plan_move(unit_in(found), found.units, 5555);
+    return move ? "" : move.error().what;
+  };
+  EXPECT_TRUE(refusal_of("/bin/rpc-server -H", "").contains("runs a worker"));
+  EXPECT_TRUE(refusal_of("/bin/python main.py --listen", "comfyui").contains("allows its clients"));
+  EXPECT_EQ(refusal_of("/bin/python main.py --listen", "gradio"), "");
+}
+
 TEST(UnitMove, ThePrivateCommandOfAUnitStaysPrivate) {
   Found found = host_with("ExecStart=/bin/vllm serve --host 127.0.0.1 --api-key s3cret,b\n");
   EXPECT_FALSE(plan_for(found).moves.at(0).drop_in.secret);

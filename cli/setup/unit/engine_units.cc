@@ -59,10 +59,23 @@ struct OwnersCommand {
   InPlaceHost host;  // with the unit's variables and working directory
 };
 
+/// systemd sets USER and HOME for a unit's `User=`, and an engine finds its own files by them.
+void add_user_variables(const UnitFiles& unit, InPlaceHost& host) {
+  const std::string user = core::with_specifiers(setting_of(unit, "User"), unit.name).value_or("");
+  if (user.empty()) return;
+  host.environment.emplace("USER", user);
+  for (const std::string& line : split(host.read_file("/etc/passwd"), "\n")) {
+    const Words fields = split(line, ":");  // the last two are the home and the shell
+    if (fields.size() > 4 && (fields[0] == user || fields[2] == user))
+      host.environment.emplace("HOME", fields[fields.size() - 2]);
+  }
+}
+
 Result<OwnersCommand> owners_command(const UnitFiles& unit, const InPlaceHost& host) {
   OwnersCommand command{.host = host};
   FETTLE_TRY(command.line, start_line_of(unit));
   command.host.environment = variables_of(unit, host.read_file);
+  add_user_variables(unit, command.host);
   FETTLE_TRY(command.words, expand_command(command.line, unit.name, command.host.environment));
   std::string folder =
       core::with_specifiers(setting_of(unit, "WorkingDirectory"), unit.name).value_or("");
@@ -200,6 +213,13 @@ Result<InPlace> own_addresses(const EngineUnit& unit, const OwnersCommand& comma
                                  edit_for(command, unit.engine, move.listen.front()));
 }
 
+/// Before a start, no response tells the engine, so the unit's name and folder count too.
+Status check_trust_of_unit(const EngineUnit& unit, const std::vector<core::Address>& listen) {
+  FETTLE_CHECK(check_trust(spec::profile_of(unit.engine), listen));
+  const std::string names = unit.files.name + " " + setting_of(unit.files, "WorkingDirectory");
+  return check_trust(spec::profile_of(engine_named_in(names)), listen);
+}
+
 }  // namespace
 
 Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
@@ -218,6 +238,8 @@ Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
   const auto planned = own_addresses(unit, *command, move);
   if (!planned) return refuse(planned.error().what);
   const std::vector<core::Address>& own = planned->listen;
+  if (const Status closed = check_trust_of_unit(unit, own); !closed && planned->profile.empty())
+    return refuse(closed.error().what);
   if (const Status safe = check_trust(spec::profile_of(unit.engine), own); !safe)
     return refuse(safe.error().what);
   if (const Status alone = check_other_commands(unit.files, own.front().port, command->host);
@@ -242,17 +264,10 @@ Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
 std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host) {
   const auto command = owners_command(unit, host);
   if (!command) return "";
-  Words variables;
-  for (const auto& [name, value] : command->host.environment) variables.push_back(name);
-  const std::string source = key_source_in(joined(command->words, " "), variables);
-  std::string keys = has(variables, source) ? command->host.environment.at(source) : "";
-  std::string previous;
-  for (const std::string& word : command->words) {
-    if (previous == "--api-key") keys = word;
-    if (word.starts_with("--api-key=")) keys = word.substr(word.find('=') + 1);
-    previous = word;
-  }
-  return has_control(keys) ? "" : keys.substr(0, keys.find(','));
+  return spec::EngineSettings::of(command_on(command->host, command->words),
+                                  spec::builtin_engines(), spec::SettingsFiles::Fixed)
+      .api_key()
+      .key;
 }
 
 std::string key_secret_of(const std::string& unit) {

@@ -46,8 +46,9 @@ inline constexpr const char* kUnitProperties =
 Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
                            std::uint16_t engine_port);
 
-/// The first key in the unit's command or variables. Empty: none. It reads no `--api-key-file`,
-/// because the unit's user could name any file there, and would be sent its content.
+/// The first key in the unit's command or variables, or in the engine's system-wide file. Empty:
+/// none. It reads no other file, because the unit's user could name any, and would be sent its
+/// content.
 std::string api_key_of(const UnitFiles& unit, const InPlaceHost& host);
 
 /// The name of the secret that holds a copy of that key.
