@@ -236,9 +236,9 @@ TEST(UnitMove, TheCopyOfAKeyIsPrivate) {
 
 TEST(UnitMove, TheEnginesOwnFileGivesItsAddressButNoKey) {
   Found found = host_with("User=ai\nExecStart=/bin/llama-server\n",
-                          {{"/etc/passwd", "root:x:0:0::/root:/bin/sh\nai:x:9:9::/ai:/bin/sh\n"},
-                           {"/ai/.config/llama.cpp/config.ini", "port = 8001\napi-key = s3cret"}});
+                          {{"/ai/.config/llama.cpp/config.ini", "port = 8001\napi-key = s3cret"}});
   unit_in(found).is_moved = true;
+  unit_in(found).home = "/ai";
   EXPECT_EQ(plan_move(unit_in(found), found.units, 5555).value().move.listen.at(0).port, 8001);
   EXPECT_EQ(api_key_of(unit_in(found).files, found.units.host), "");
 }
@@ -256,6 +256,13 @@ TEST(UnitMove, TheOwnersVariablesMoveNoWorkerAndOpenNoComfyUi) {
   EXPECT_TRUE(refusal_of("/bin/rpc-server -H", "").contains("runs a worker"));
   EXPECT_TRUE(refusal_of("/bin/python main.py --listen", "comfyui").contains("allows its clients"));
   EXPECT_EQ(refusal_of("/bin/python main.py --listen", "gradio"), "");
+}
+
+TEST(UnitMove, AnEscapeInAUnitsNameIsNoPatternInItsDropIn) {
+  Found found = host_with(kVllm);
+  unit_in(found).files.name = "my\\x2dchat.service";
+  const std::string text = plan_move(unit_in(found), found.units, 5555).value().drop_in.text;
+  EXPECT_TRUE(text.contains("EnvironmentFile=-/run/fettle-units/my+x2dchat.service.env\n"));
 }
 
 TEST(UnitMove, ThePrivateCommandOfAUnitStaysPrivate) {

@@ -25,7 +25,9 @@ std::string drop_in_path_of(const std::string& unit) {
 }
 
 std::string start_variables_path_of(const std::string& unit) {
-  return std::string(core::kUnitStartsFolder) + "/" + unit + ".env";
+  std::string name = unit;
+  std::ranges::replace(name, '\\', '+');  // systemd reads the path as a pattern
+  return std::string(core::kUnitStartsFolder) + "/" + name + ".env";
 }
 
 std::string follow_unit_text(const std::string& program) {
@@ -56,7 +58,7 @@ std::string move_text(const UnitFiles& unit, const StartLine& line, const Move& 
       "Wants=fettle-follow@%N.service",
       std::string("After=fettle-follow@%N.service ") + kGatewayUnit,
       "[Service]",
-      "EnvironmentFile=-" + start_variables_path_of("%n"),
+      "EnvironmentFile=-" + start_variables_path_of(unit.name),
       "ExecStart=",
       "ExecStart=" + line.prefixes + "/bin/sh -c " + std::string(kStartScript) + " \\",
       "  " + quoted_unit_word(program) + " %n " + to_string(move.engine) + " \"" + listen + "\" \\",

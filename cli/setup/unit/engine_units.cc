@@ -59,23 +59,10 @@ struct OwnersCommand {
   InPlaceHost host;  // with the unit's variables and working directory
 };
 
-/// systemd sets USER and HOME for a unit's `User=`, and an engine finds its own files by them.
-void add_user_variables(const UnitFiles& unit, InPlaceHost& host) {
-  const std::string user = core::with_specifiers(setting_of(unit, "User"), unit.name).value_or("");
-  if (user.empty()) return;
-  host.environment.emplace("USER", user);
-  for (const std::string& line : split(host.read_file("/etc/passwd"), "\n")) {
-    const Words fields = split(line, ":");  // the last two are the home and the shell
-    if (fields.size() > 4 && (fields[0] == user || fields[2] == user))
-      host.environment.emplace("HOME", fields[fields.size() - 2]);
-  }
-}
-
 Result<OwnersCommand> owners_command(const UnitFiles& unit, const InPlaceHost& host) {
   OwnersCommand command{.host = host};
   FETTLE_TRY(command.line, start_line_of(unit));
   command.host.environment = variables_of(unit, host.read_file);
-  add_user_variables(unit, command.host);
   FETTLE_TRY(command.words, expand_command(command.line, unit.name, command.host.environment));
   std::string folder =
       core::with_specifiers(setting_of(unit, "WorkingDirectory"), unit.name).value_or("");

@@ -7,6 +7,7 @@
 #include <array>
 #include <filesystem>
 
+#include "base/text.h"
 #include "cli/commands/service.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/unit/follow_unit.h"
@@ -96,7 +97,8 @@ Result<std::map<std::string, std::string>> find_drop_ins(const std::string& unit
         const std::string folder = root + name;
         if (access(folder.c_str(), R_OK | X_OK) != 0 && errno == EACCES)
           return fail(Code::Io, folder + " cannot be read");
-        for (const std::string& path : io::glob(folder + "/*.conf"))
+        // A backslash in a name, as in `my\x2dchat`, must not count as the pattern's escape.
+        for (const std::string& path : io::glob(joined(split(folder, "\\"), "\\\\") + "/*.conf"))
           paths.try_emplace(path.substr(path.rfind('/') + 1), path);
       }
     }
