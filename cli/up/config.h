@@ -40,6 +40,7 @@ struct Settings {
   std::optional<setup::InPlace> in_place;
   bool has_gateway = true;                      // without one, `listen` is the engine's address
   bool chooses_port = false;                    // `listen` gives way to the engine
+  bool listen_is_given = false;                 // with `in_place`: `listen` is not the command's
   bool is_unit = false;                         // it runs as the unit of --install
   std::map<std::string, std::string> warnings;  // for `status`, by topic; an empty one is none
   std::optional<setup::ContainerSettings> container;  // with --entrypoint

@@ -16,6 +16,8 @@ class EngineFollower {
     std::function<void(const FoundServer& engine, const std::vector<Server>& others)> on_found;
     std::function<void(const OwnAlert&)> on_alert;
     std::function<void(const std::string& line)> on_wait;
+    /// In its first start, the moved engine listens and is idle, but Fettle cannot use its API.
+    std::function<void(const std::string& why)> on_unknown;
     std::function<void()> on_start;  // before the settings and the record are read for it
   };
 

@@ -137,6 +137,8 @@ void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listen
   if (!why || !why->empty()) {
     asked.awaited = why ? server.url() + ": " + *why : why.error().what;
     if (!server.identity.starting) ++asked.refusals;
+    asked.is_unknown = listener != nullptr && !server.identity.starting &&
+                       (server.identity.answers || server.identity.tls);
     return;
   }
   server.is_foreign = listener == nullptr;
@@ -175,7 +177,8 @@ Findings EngineSearch::search(pid_t main) {
     Asked& asked = asked_[url.url() + " " + opener] = before[url.url() + " " + opener];
     if (!asked.found && (!one_is_up || asked.refusals < kRefusalsMax)) ask(url, listener, asked);
     if (asked.found) all.servers.push_back(*asked.found);
-    if (!asked.found && all.awaited.empty()) all.awaited = asked.awaited;
+    if (!asked.found && all.awaited.empty())
+      std::tie(all.awaited, all.is_unknown) = std::pair(asked.awaited, asked.is_unknown);
     if (!settings_.urls.empty() && all.servers.empty()) break;  // the named one comes first
   }
   if (settings_.urls.empty()) std::ranges::stable_sort(all.servers, {}, unlikeliness);

@@ -24,6 +24,7 @@ struct Findings {
   std::vector<FoundServer> servers;  // those that are up, the likeliest first
   std::vector<std::uint16_t> ports;  // all that the processes listen at
   std::string awaited;               // why a server is not up
+  bool is_unknown = false;           // the first responds, but not as a server that Fettle can use
   core::Duration idle_for{0};        // without CPU, disk or download; only while none is up
 };
 
@@ -41,6 +42,7 @@ class EngineSearch {
   struct Asked {
     std::optional<FoundServer> found;
     std::string awaited;
+    bool is_unknown = false;
     int refusals = 0;  // responses that are not an inference server's
   };
   void ask(const spec::ServerUrl& url, const setup::Listener* listener, Asked& asked) const;

@@ -6,13 +6,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
 #include <cstdio>
 #include <filesystem>
 
 #include "base/text.h"
 #include "cli/setup/override/container_command.h"
-#include "cli/up/own_alerts.h"
+#include "cli/up/step_aside.h"
 #include "io/loop/files.h"
 
 namespace fettle::cli::up {
@@ -42,21 +41,6 @@ std::string claim_history() {
   return temporary_history();
 }
 
-[[noreturn]] void run_without_fettle(setup::Words command) {
-  constexpr int kNotExecutable = 126, kNotFound = 127;
-  std::vector<char*> argv;
-  for (std::string& word : command) argv.push_back(word.data());
-  argv.push_back(nullptr);
-  std::signal(SIGPIPE, SIG_DFL);
-  execvp(argv.front(), argv.data());
-  const int code = errno;
-  std::fprintf(stderr,
-               "fettle: cannot run %s: %s. If the image has changed, run `fettle setup --in-place` "
-               "again.\n",
-               printable(command.front()).c_str(), std::strerror(code));
-  std::_Exit(code == ENOENT ? kNotFound : kNotExecutable);
-}
-
 }  // namespace
 
 Result<setup::ContainerSettings> enter_container(Options& options) {
@@ -79,19 +63,6 @@ Result<setup::ContainerSettings> enter_container(Options& options) {
   options.receiver_kind = settings->receiver_kind;
   use_state_home(claim_history());
   return *settings;
-}
-
-void leave_engine_unwatched(const Settings& settings, const Folder& folder, const Error& why) {
-  const std::string text = "The engine runs without Fettle, which cannot take its address. " +
-                           why.what + " Then run `docker compose up -d`.";
-  std::fprintf(stderr, "fettle: %s\n", text.c_str());
-  if (const auto sent = send_own_alert(settings, {OwnAlert::About::Outage, "unwatched", text});
-      !sent)
-    std::fprintf(stderr, "fettle: %s\n", sent.error().what.c_str());
-  folder.record_end(text);
-  std::error_code ignored;
-  std::filesystem::remove_all(settings.paths.run(), ignored);
-  run_without_fettle(settings.command);
 }
 
 Status prepare_volume() {

@@ -13,11 +13,6 @@ namespace fettle::cli::up {
 /// A command that starts no engine, as with `docker compose run SERVICE sh`, replaces this process.
 Result<setup::ContainerSettings> enter_container(Options& options);
 
-/// The engine cannot be moved, as after an edit of its command. Its users must not lose it for
-/// that, so this alerts, and then the command replaces this process.
-[[noreturn]] void leave_engine_unwatched(const Settings& settings, const Folder& folder,
-                                         const Error& why);
-
 /// As root: lets any user of the container keep a history in the volume.
 Status prepare_volume();
 

@@ -2,6 +2,8 @@
 
 #include <sys/un.h>
 
+#include <filesystem>
+
 #include "cli/setup/override/container_command.h"
 #include "cli/up/folder.h"
 #include "cli/up/stored.h"
@@ -84,7 +86,31 @@ Status move_engine_to(std::uint16_t port, const Options& options, Settings& sett
   FETTLE_TRY(const setup::InPlace plan, planner(wish, setup::this_host()));
   settings.listen = plan.listen.front();
   settings.in_place = plan;
+  settings.listen_is_given = options.listen_is_given;
   return {};
+}
+
+bool has_other_address(const Settings& settings) {
+  const setup::InPlace& before = settings.in_place.value();
+  setup::InPlaceHost host = setup::this_host();
+  for (const std::string& entry : settings.environment) {
+    const std::string name = entry.substr(0, entry.find('='));
+    if (name != entry && !before.variables.contains(name))
+      host.environment[name] = entry.substr(name.size() + 1);
+  }
+  host.read_file = [&settings, read = host.read_file](const std::string& path) {
+    return read(std::filesystem::path(settings.folder) / path);
+  };
+  // The engine's default port has not changed, and asking for it could take seconds.
+  host.output_of = [&](const setup::Words&) {
+    return "--port (default: " + std::to_string(settings.listen.port) + ")";
+  };
+  setup::InPlaceWish wish{
+      .command = settings.command, .free_port = before.engine.port, .engines = settings.engines()};
+  if (settings.listen_is_given) wish.listen = settings.listen;
+  const auto planner = settings.container ? setup::plan_in_container : setup::plan_in_place;
+  const auto now = planner(wish, host);
+  return now ? now->listen != before.listen : now.error().code == Code::Refused;
 }
 
 Status claim_fixed_ports(PortClaims& claims, const Settings& settings) {

@@ -32,6 +32,9 @@ Status move_engine(PortClaims& claims, const Options& options, std::uint16_t ear
                    Settings& settings);
 /// The same for the port that the running engine has.
 Status move_engine_to(std::uint16_t port, const Options& options, Settings& settings);
+/// The engine's command would now listen elsewhere or cannot be moved, since its files of settings
+/// were edited. `settings` has the running command, and its variables. It blocks.
+bool has_other_address(const Settings& settings);
 /// The gateway's, where they are known before the engine starts.
 Status claim_fixed_ports(PortClaims& claims, const Settings& settings);
 /// The gateway's, once the engine has had the first choice: llama.cpp's default is the same.

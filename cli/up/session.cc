@@ -89,7 +89,10 @@ class Session {
                 [this, print_logs](const std::string& line) {
                   if (print_logs) print(line);
                 },
-            .on_started = [this](const Status& started) { started ? greet() : stop(started); },
+            .on_started =
+                [this](const Status& started) {
+                  started ? greet() : stop_for(SessionEnd::OwnFault, started);
+                },
             .on_healthy = [this] { note_service(); },
             .on_stopped = [this] { loop_.stop(); }};
   }
@@ -198,7 +201,24 @@ class Session {
         loop_, settings_, record_, place_.guard,
         EngineFollower::Events{std::bind_front(&Session::take_engine, this), of_follower,
                                [this](const std::string& line) { print("fettle: " + line); },
-                               [this] { use_running_command(); }});
+                               [this](const std::string& why) {
+                                 stop_for(SessionEnd::UnknownApi, fail(Code::Io, why));
+                               },
+                               [this] { take_start(); }});
+  }
+
+  /// The engine reads its own files of settings at each start, so the gateway's address may be old.
+  void take_start() {
+    use_running_command();
+    if (!settings_.in_place || shared_.trial.is_open()) return;
+    const auto has_moved = std::make_shared<bool>();
+    planning_.start([has_moved, now = settings_] { *has_moved = has_other_address(now); },
+                    [this, has_moved] {
+                      if (!*has_moved || is_stopping_) return;
+                      note("The engine's settings have changed its address. Starting anew.");
+                      shared_.set_end("");
+                      stop_for(SessionEnd::NewAddress, {});
+                    });
   }
 
   /// A repeated --install may have changed it. The record on the disk is of the last good command.
@@ -322,7 +342,8 @@ class Session {
   void apply() {
     if (is_stopping_) return;
     const Status written = write_files();
-    if (!written && !member_.has_started() && !shared_.watched) return stop(written);
+    if (!written && !member_.has_started() && !shared_.watched)
+      return stop_for(SessionEnd::OwnFault, written);
     const std::string error = written ? "" : written.error().what;
     if (std::exchange(write_error_, error) != error && !written) note(error);
     // After a crash, the files of the earlier session will do until then.
@@ -390,6 +411,12 @@ class Session {
     stop({});
   }
 
+  void stop_for(SessionEnd ending, const Status& result) {
+    if (is_stopping_) return;
+    shared_.ending = ending;
+    stop(result);
+  }
+
   void stop(const Status& result) {
     if (!std::exchange(is_stopping_, true)) result_ = result;
     ask_again_.stop();
@@ -416,7 +443,8 @@ class Session {
   PortClaims claims_;
   io::Loop loop_;
   io::Worker printer_{"fettle-print"};
-  io::BlockingCall asking_{loop_, "ask"}, reading_{loop_, "file"}, trying_{loop_, "trial"};
+  io::BlockingCall asking_{loop_, "ask"}, reading_{loop_, "file"}, trying_{loop_, "trial"},
+      planning_{loop_, "plan"};
   io::Timer ask_again_{loop_}, check_files_{loop_};
   OwnAlertQueue alerts_{loop_, settings_, [this](const std::string& line) { note(line); }};
   std::optional<EngineFollower> follower_;

@@ -18,6 +18,14 @@
 
 namespace fettle::cli::up {
 
+/// Why the session has ended `fettle up`, where that decides what follows.
+enum class SessionEnd : std::uint8_t {
+  Other,
+  OwnFault,    // fettled or the gateway cannot run
+  UnknownApi,  // the moved engine listens, but Fettle cannot relay for it
+  NewAddress   // the engine's own files of settings now name another one
+};
+
 class SharedState {
  public:
   /// The first call must precede the first fork.
@@ -49,6 +57,7 @@ class SharedState {
     return has_changes_ ? std::optional<std::string>(changes_.data()) : std::nullopt;
   }
 
+  std::atomic<SessionEnd> ending = SessionEnd::Other;
   std::atomic<bool> watched = false;  // fettled has been started
   std::atomic<bool> served = false;   // the command has been healthy, with a name also earlier
   std::atomic<pid_t> listener = 0;    // at the engine's port in this start; 0: not known yet

@@ -83,6 +83,7 @@ class Supervisor {
       // A terminal that closes may cause several SIGHUP, and nobody means "at once" by them.
       if (number > 0 && number != SIGCHLD && (number != SIGHUP || !exit_code_)) {
         SharedState::get().set_end(number == SIGHUP ? kTerminalClosed : "");
+        SharedState::get().ending = SessionEnd::Other;
         if (exit_code_) line_.reset();
         if (!exit_code_ && settings_.container)
           begin_grace(core::Duration(std::chrono::milliseconds(settings_.container->grace_ms)));

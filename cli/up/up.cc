@@ -5,6 +5,7 @@
 
 #include "cli/commands/service.h"
 #include "cli/setup/named_servers.h"
+#include "cli/setup/plan.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
@@ -14,11 +15,14 @@
 #include "cli/up/read_options.h"
 #include "cli/up/session.h"
 #include "cli/up/shared_state.h"
+#include "cli/up/step_aside.h"
 #include "cli/up/stored.h"
 #include "cli/up/supervisor.h"
 #include "cli/up/trial.h"
+#include "cli/up/user_unit.h"
 #include "io/host/engine_link.h"
 #include "io/host/followed_file.h"
+#include "io/host/proc_files.h"
 #include "migration/old_forms.h"
 
 namespace fettle::cli::up {
@@ -93,7 +97,8 @@ Status read_files_again(const Options& options, const EngineRecord& record, Sett
   return read;
 }
 
-/// Returns the exit code. `is_unattended`: nobody may be reading, so wrong options are alerted too.
+/// Returns the exit code, or a fault of Fettle's own. `is_unattended`: nobody may be reading, so
+/// wrong options are alerted too.
 Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
                      Settings& settings) {
   const auto record = read_record(settings.paths);
@@ -103,16 +108,16 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   FETTLE_TRY(programs.fettled, find_own_program("fettled"));
   FETTLE_TRY(programs.gateway, find_own_program("fettle-gateway"));
-  FETTLE_CHECK(check_engine_port(settings));
+  if (const Status free = check_engine_port(settings); !free) return end_with(free.error());
   PortClaims claims;
   if (options.in_place) {
     const Status moved =
         move_engine(claims, options, record ? record->server.address.port : 0, settings);
-    if (!moved && settings.container) leave_engine_unwatched(settings, folder, moved.error());
-    if (!moved) return is_unattended ? end_with(moved.error()) : say(moved.error());
+    if (!moved && !is_unattended) return say(moved.error());
+    FETTLE_CHECK(moved);
   }
   if (record) recall(*record, settings);
-  FETTLE_CHECK(claim_fixed_ports(claims, settings));
+  if (const Status own = claim_fixed_ports(claims, settings); !own) return end_with(own.error());
   FETTLE_TRY(settings.web_ui,
              choose_web_ui(claims, options, settings.listen, record ? record->ui_port : 0));
   if (settings.command.empty()) {
@@ -132,7 +137,66 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   });
 }
 
+/// Its clients use the engine's own address, and nobody has just typed this command.
+bool may_step_aside(const Options& options, const Settings& settings) {
+  if (!options.in_place && !options.no_gateway) return false;
+  if (settings.is_unit || settings.container) return true;
+  Settings moved = settings;
+  if (options.in_place) moved.in_place.emplace();
+  const auto record = read_record(settings.paths);
+  return isatty(STDIN_FILENO) == 0 && record && record->served && record->command == moved.digest();
+}
+
+/// The unit of --install starts the engine also if its installation cannot be read.
+Result<Options> load_or_step_aside(const std::string& name, std::optional<TrialRequest>& trial) {
+  auto options = load_installed(name, trial);
+  const auto paths = paths_of_name(name);
+  if (options || !paths || access(paths->plain_script().c_str(), R_OK) != 0 ||
+      !io::text_of_process(getpid(), "cgroup").contains(unit_of_name(name)))
+    return options;
+  std::fprintf(stderr, "fettle: The engine runs without Fettle, at its own address. %s\n",
+               options.error().what.c_str());
+  run_without_fettle({"/bin/sh", paths->plain_script()});
+}
+
+/// Returns the exit code, unless another program replaces this one.
+Result<int> serve_with(const Options& options, Settings& settings,
+                       const std::optional<TrialRequest>& trial, OwnStart& own_start) {
+  // A name that has run before may be started by cron or a container.
+  const bool is_unattended = settings.is_unit || settings.container ||
+                             (!options.name.empty() && read_record(settings.paths));
+  if (!is_unattended) FETTLE_CHECK(read_named_files(options, "", settings));
+  const bool steps_aside = !trial && may_step_aside(options, settings);
+  SharedState& shared = SharedState::get();
+  auto folder = Folder::take(settings.paths);
+  if (!folder && steps_aside && folder.error().code != Code::Conflict)
+    step_aside(settings, folder.error().what);
+  if (!folder) return std::unexpected(folder.error());
+  if (trial) FETTLE_CHECK(begin_first_start(settings.paths, *trial));
+  const Result<int> served = serve_in(**folder, options, is_unattended, settings);
+  if (!served) shared.ending = SessionEnd::OwnFault;
+  const int code = served ? *served : end_with(served.error());
+  (*folder)->record_end(shared.end());
+  if (trial && shared.trial.is_first_start) {
+    end_trial(settings.paths,
+              {.id = trial->id, .text = shared.end(), .is_over = true, .has_error = true});
+    return code;
+  }
+  if (shared.ending == SessionEnd::Other ||
+      (shared.ending == SessionEnd::OwnFault && !steps_aside)) {
+    alert_of_end(settings);
+    return code;
+  }
+  if (shared.ending != SessionEnd::NewAddress)
+    (*folder)->record_end("The engine runs without Fettle. " + shared.end());
+  folder->reset();
+  if (shared.ending != SessionEnd::NewAddress) step_aside(settings, shared.end());
+  own_start.repeat();
+  step_aside(settings, io::system_error("Fettle cannot start again").error().what);
+}
+
 Result<int> serve(const Common& common, Options options) {
+  OwnStart own_start;
   if (common.format != Format::Table) {
     return fail(Code::Invalid,
                 "`fettle up` prints text. Beside it, run: fettle events --follow --output json");
@@ -145,7 +209,7 @@ Result<int> serve(const Common& common, Options options) {
   }
   std::optional<TrialRequest> trial;
   if (!options.name.empty() && options == Options{.name = options.name}) {
-    FETTLE_TRY(options, load_installed(options.name, trial));
+    FETTLE_TRY(options, load_or_step_aside(options.name, trial));
   }
   if (options.prepares_volume) {
     FETTLE_CHECK(prepare_volume());
@@ -155,25 +219,20 @@ Result<int> serve(const Common& common, Options options) {
   if (options.entrypoint) {
     FETTLE_TRY(container, enter_container(options));
   }
-  FETTLE_TRY(Settings settings, settings_of(options, container));
-  // A name that has run before may be started by cron or a container.
-  const bool is_unattended =
-      settings.is_unit || container || (!options.name.empty() && read_record(settings.paths));
-  if (!is_unattended) FETTLE_CHECK(read_named_files(options, "", settings));
-  SharedState::get();
-  FETTLE_TRY(const auto folder, Folder::take(settings.paths));
-  if (trial) FETTLE_CHECK(begin_first_start(settings.paths, *trial));
-  const Result<int> served = serve_in(*folder, options, is_unattended, settings);
-  const int code = served ? *served : end_with(served.error());
-  folder->record_end(SharedState::get().end());
-  if (trial && SharedState::get().trial.is_first_start) {
-    end_trial(
-        settings.paths,
-        {.id = trial->id, .text = SharedState::get().end(), .is_over = true, .has_error = true});
-  } else {
-    alert_of_end(settings);
+  auto settings = settings_of(options, container);
+  if (!settings && container) {
+    const setup::Options receiver{.receiver = options.receiver,
+                                  .receiver_kind = options.receiver_kind};
+    step_aside({.paths = paths_of_name(options.name).value_or(paths_of_user()),
+                .command = options.after_dashes,
+                .receiver_url = options.receiver,
+                .receiver_kind = setup::kind_of_receiver(receiver),
+                .container = container,
+                .host = container->host},
+               settings.error().what);
   }
-  return code;
+  if (!settings) return std::unexpected(settings.error());
+  return serve_with(options, *settings, trial, own_start);
 }
 
 }  // namespace

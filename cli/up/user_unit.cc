@@ -31,15 +31,16 @@ bool is_shell_name(const std::string& name) {
   return !name.empty() && std::isdigit(name.front()) == 0 && std::ranges::all_of(name, fits);
 }
 
-/// If the program's folder is missing too, its disk may be mounted later, so the start fails.
+/// The engine starts without a Fettle that does not run. But if the program's folder is missing
+/// too, its disk may be mounted later, so the start fails.
 std::string start_line(const std::string& program, const std::string& name) {
   std::string argument;
   for (const char c : unit_word(program)) argument.append(c == '$' ? 2 : 1, c);
   const std::string script = "$$XDG_STATE_HOME/fettle/" + name + std::string(kScriptName);
-  return R"(ExecStart=/bin/sh -c 'if [ -e "$$0" ] || [ ! -d "$${0%%/*}" ]; )"
+  return R"(ExecStart=/bin/sh -c 'if "$$0" --version >/dev/null || [ ! -d "$${0%%/*}" ]; )"
          R"(then exec "$$0" up --name )" +
          name +
-         R"(; fi; echo "Fettle was removed, so nothing watches this engine."; exec /bin/sh ")" +
+         R"(; fi; echo "Fettle is removed or damaged, so nothing watches this engine."; exec /bin/sh ")" +
          script + "\"' " + argument;
 }
 
