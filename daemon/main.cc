@@ -1,8 +1,7 @@
 // fettled: the daemon. Exit codes: 0 ended cleanly; 1 it could not start, or --check found what
 // would fail now; 2 bad usage or bad files, nothing changed; 3 --check found errors in the spec
-// alone; 74 the disk failed, or what was acknowledged is damaged or missing; 76 the log needs a
-// newer version, or this member's state is not the others' (the service manager must restart after
-// none of these); 75 the disk is full, and it is to be started again.
+// alone; 74 the disk failed, and 75 it is full: it is to be started again after both; 76 the log
+// needs a newer version, or this member's state is not the others' (no restart helps).
 #include <CLI/CLI.hpp>
 #include <csignal>
 #include <cstdio>
@@ -88,7 +87,8 @@ int print_stored(const std::string& data_dir, const std::string& target) {
   return 0;
 }
 
-int run(fettle::daemon::MemberFiles files) {
+/// Returns the exit code. Nothing: the member is to be started again.
+std::optional<int> run(fettle::daemon::MemberFiles files) {
   for (const std::string& note : files.notes) daemon_log::warn(note);
   for (const auto& one : files.unresolved.errors) daemon_log::warn("spec: " + to_string(one));
   const std::string name = files.member.name;
@@ -107,7 +107,9 @@ int run(fettle::daemon::MemberFiles files) {
     daemon_log::info("fettled " FETTLE_VERSION " is up name=" + name);
     (*member)->run();
   }
+  const bool wants_restart = (*member)->wants_restart();
   member->reset();
+  if (wants_restart) return std::nullopt;
   daemon_log::info("fettled ended");
   daemon_log::flush();
   return 0;
@@ -123,7 +125,7 @@ fettle::manual::About about() {
                          {"1", "it could not start; with --check: something would fail now"},
                          {"2", "bad usage or configuration"},
                          {"3", "with --check: only the spec is invalid"},
-                         {"74", "the disk failed, or the data are damaged"},
+                         {"74", "the disk failed; start it again"},
                          {"75", "the disk is full; start it again"},
                          {"76", "the log needs a newer version, or this member's state differs"}},
           .files = {{"/etc/fettle/fettled.yaml", "host configuration; names the spec files"},
@@ -179,5 +181,8 @@ int main(int argc, char** argv) {
   if (alone->count() > 0) return recover(*files, recovery);
   daemon_log::open(files->member.log_level);
   fettle::io::raise_descriptor_limit(kDescriptorsWanted);
-  return run(std::move(*files));
+  for (; files; files = fettle::daemon::read_member_files(config)) {
+    if (const auto code = run(std::move(*files))) return *code;
+  }
+  return say(files.error());
 }

@@ -76,8 +76,7 @@ AgentConfig agent_config(const MemberFiles& files, const std::string& incarnatio
                      .cluster = file.cluster,
                      .voters = voters_heard_of(file),
                      .generation = generation,
-                     .seed = seed,
-                     .data_dir = file.data_dir};
+                     .seed = seed};
   for (const spec::MemberAddress& one : file.members) {
     config.configured.push_back({one.name, one.address});
     if (std::ranges::count(config.voters, one.name, &wire::Voter::name) == 0) {
@@ -87,6 +86,10 @@ AgentConfig agent_config(const MemberFiles& files, const std::string& incarnatio
   return config;
 }
 
+bool has_no_links(const MemberFiles& files) {
+  return files.certificates.tls == nullptr || own_address(files.member).port == 0;
+}
+
 group::Config group_config(const MemberFiles& files, const std::string& incarnation,
                            std::uint64_t seed) {
   const spec::MemberFile& file = files.member;
@@ -94,7 +97,7 @@ group::Config group_config(const MemberFiles& files, const std::string& incarnat
   config.facts = facts_of(files, incarnation);
   config.cluster = file.cluster;
   config.address = own_address(file);
-  config.alone = files.certificates.tls == nullptr || config.address.port == 0;
+  config.alone = has_no_links(files);
   for (const spec::MemberAddress& one : file.members) {
     config.members.push_back({one.name, one.address});
   }
@@ -108,12 +111,13 @@ group::Config group_config(const MemberFiles& files, const std::string& incarnat
   return config;
 }
 
-bool may_found(const spec::MemberFile& file, const store::LoadedGroup& loaded) {
+/// `had_cluster`: it has lost a log that other members may hold too.
+bool may_found(const spec::MemberFile& file, const store::LoadedGroup& loaded, bool had_cluster) {
   const bool has_group = loaded.snapshot != nullptr;
   const std::string mark = spec::founding_mark(file);
   std::error_code failed;
-  if (has_group || !spec::founds_only_by_mark(file) || std::filesystem::exists(mark, failed))
-    return true;
+  const bool needs_mark = had_cluster || spec::founds_only_by_mark(file);
+  if (has_group || !needs_mark || std::filesystem::exists(mark, failed)) return true;
   log::warn(
       "group.waiting: this member has no data, and other voters may still run. If they do, run "
       "there: fettle member remove " +
@@ -154,41 +158,40 @@ core::Address own_address(const spec::MemberFile& file) {
   return file.listen_cluster.value_or(core::Address{});
 }
 
-Status Member::open_stores(const spec::MemberFile& file) {
-  FETTLE_CHECK(make_folder(file.data_dir));
+Status Member::open_stores(const MemberFiles& files) {
+  const spec::MemberFile& file = files.member;
   FETTLE_CHECK(make_folder(std::filesystem::path(file.listen_socket).parent_path()));
-  reserve_ = std::make_shared<store::Reserve>(file.data_dir + "/reserve");
-  store_disk_ = store::host_disk_with(*reserve_);
-  const store::Options options{.disk = store_disk_.get()};
-  if (!file.is_agent()) {
-    FETTLE_TRY(group_store_, store::GroupStore::open(file.data_dir + "/group.db", options));
-    FETTLE_TRY(loaded_group_, group_store_->load());
-  }
-  FETTLE_TRY(host_store_, store::HostStore::open(file.data_dir + "/host.db", options));
-  FETTLE_TRY(loaded_host_, host_store_->load());
-  FETTLE_TRY(starts_, host_store_->count_start());
+  FETTLE_TRY(stores_, Stores::open(file, !file.is_agent() && has_no_links(files)));
   return open_incarnation();
+}
+
+void Member::return_to_disk() {
+  if (stopping_ != nullptr || told_wrong_) return;  // a start would fail with wrong files
+  log::info("data.returns: " + file_.data_dir + " can be written again");
+  stop();
+  wants_restart_ = true;
 }
 
 /// An agent keeps its own beside the journal: whoever lost that is another one.
 Status Member::open_incarnation() {
-  if (group_store_ == nullptr) {
-    FETTLE_TRY(incarnation_, host_store_->incarnation(fresh_incarnation()));
+  if (file_.is_agent()) {
+    FETTLE_TRY(incarnation_, stores_->host().incarnation(fresh_incarnation()));
     return {};
   }
-  FETTLE_TRY(const auto known, group_store_->meta("incarnation"));
+  FETTLE_TRY(const auto known, stores_->group().meta("incarnation"));
   if (known) {
     incarnation_ = *known;
     return {};
   }
   incarnation_ = fresh_incarnation();
-  return group_store_->set_meta("incarnation", incarnation_);
+  return stores_->group().set_meta("incarnation", incarnation_);
 }
 
 /// With a revision in its log a member starts with wrong spec files too: they are said, and nothing
 /// of them is applied.
 Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
-  if (!files.spec_errors.empty() && !group::holds_spec(loaded_group_)) {
+  store::LoadedGroup& loaded = stores_->loaded_group();
+  if (!files.spec_errors.empty() && !group::holds_spec(loaded)) {
     return fail(Code::Invalid, joined(files.spec_errors, "\n"));
   }
   for (const std::string& wrong : files.spec_errors) log::error("spec: " + wrong);
@@ -203,10 +206,13 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
   }
   group::Config config = group_config(files, incarnation_, seed);
   config.facts.lacks = work_->slow_warnings();
-  if (!may_found(file, loaded_group_)) config.members.clear();
-  auto group = std::make_unique<Group>(group_loop_, work_loop_, *disk_, *group_store_,
-                                       std::move(config), std::exchange(loaded_group_, {}),
-                                       files.certificates.tls, work_->events());
+  config.stores = !stores_->is_cut_off();
+  config.why_absent = stores_->why_absent();
+  if (!config.stores || !may_found(file, loaded, !config.alone && stores_->has_lost_log()))
+    config.members.clear();
+  auto group =
+      std::make_unique<Group>(group_loop_, work_loop_, *disk_, stores_->group(), std::move(config),
+                              std::exchange(loaded, {}), files.certificates.tls, work_->events());
   Group& opened = *group;
   group_ = std::move(group);
   FETTLE_CHECK(work_->start(opened, api_config(files)));
@@ -219,6 +225,8 @@ Status Member::open_group(MemberFiles& files) {
   if (!file.is_agent()) return open_voter(files, seed);
   AgentConfig config = agent_config(files, incarnation_, host_generation_, seed);
   config.facts.lacks = work_->slow_warnings();
+  config.data_dir = stores_->place().folder;
+  config.stores = !stores_->is_cut_off();
   config.keep_voters = [this, alive = alive_](const std::vector<wire::Voter>& voters) {
     if (*alive) keep_voters(voters);
   };
@@ -252,18 +260,18 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
   member->newest_ = file;
   member->certificates_ = files.certificates.digest;
   member->problem_ = problem_of(files);
-  FETTLE_CHECK(member->open_stores(file));
-  member->reserve_->set_waiting(true);
+  FETTLE_CHECK(member->open_stores(files));
+  Stores& stores = *member->stores_;
   member->disk_ = std::make_unique<io::Worker>("fettle-disk");
   member->parser_ = std::make_unique<io::Worker>("fettle-parser");
-  member->host_generation_ = member->loaded_host_.generation;
+  member->host_generation_ = stores.loaded_host().generation;
   WorkConfig config{.self = file.name,
-                    .data_dir = file.data_dir,
+                    .data_dir = stores.place().folder,
                     .allow = file.allow,
                     .container_socket = file.container_socket,
                     .gateway_socket = file.gateway_socket,
-                    .starts = member->starts_,
-                    .loaded = std::move(member->loaded_host_),
+                    .starts = stores.starts(),
+                    .loaded = std::move(stores.loaded_host()),
                     .secrets = load_secrets(file),
                     .votes = !file.is_agent(),
                     .certificates = files.certificates,
@@ -274,11 +282,15 @@ Result<std::unique_ptr<Member>> Member::start(MemberFiles files) {
       raw->look_for(digest, std::move(then));
     };
   }
-  config.reserve = member->reserve_;
+  config.reserve = stores.reserve();
+  config.place = stores.place();
+  config.on_room = std::bind_front(&Member::return_to_disk, member.get());
+  config.why_absent = stores.why_absent();
+  config.has_lost_log = stores.has_lost_log() && has_no_links(files);
   config.keeps_firewall = files.path == "/etc/fettle/fettled.yaml";
   config.add_host = std::bind_front(&Member::add_host, member.get());
   member->work_ = std::make_unique<Work>(member->work_loop_, *member->disk_, *member->parser_,
-                                         *member->host_store_, std::move(config));
+                                         stores.host(), std::move(config));
   member->work_->set_repair_without_leader(file.repair_without_leader);
   FETTLE_CHECK(member->open_group(files));
   member->announcer_ =
@@ -329,6 +341,7 @@ void Member::run() {
 }
 
 void Member::stop() {
+  wants_restart_ = false;
   if (stopping_ != nullptr) return work_loop_.stop();  // asked twice: at once
   stopping_ = std::make_unique<io::Timer>(work_loop_);
   stopping_->start(kHandOverMax, [this] { work_loop_.stop(); });
@@ -489,7 +502,6 @@ void Member::use(const MemberFiles& files, alerts::Secrets secrets, bool apply) 
 
 Member::~Member() {
   *alive_ = false;
-  if (reserve_ != nullptr) reserve_->set_waiting(false);
   if (group_thread_.joinable()) {
     group_loop_.stop();
     group_thread_.join();

@@ -11,6 +11,7 @@
 #include "daemon/common/member_files.h"
 #include "daemon/common/watchdog.h"
 #include "daemon/host_adder.h"
+#include "daemon/storage/stores.h"
 #include "daemon/takeover_announcer.h"
 #include "daemon/voter/group.h"
 #include "daemon/work/work.h"
@@ -39,6 +40,8 @@ class Member {
   void run();
   /// A leader hands over first, which takes at most kHandOverMax.
   void stop();
+  /// It has stopped by itself, because the disk can take its data again: start a new one.
+  [[nodiscard]] bool wants_restart() const { return wants_restart_; }
   /// Reads the files again and uses what can change while it runs; wrong ones change nothing, and
   /// an incident says so.
   void reload();
@@ -46,10 +49,11 @@ class Member {
 
  private:
   Member() = default;
-  Status open_stores(const spec::MemberFile& file);
+  Status open_stores(const MemberFiles& files);
   Status open_incarnation();
   Status open_group(MemberFiles& files);
   Status open_voter(MemberFiles& files, std::uint64_t seed);
+  void return_to_disk();
   void keep_voters(const std::vector<wire::Voter>& voters);
   void add_host(api::HostRequest request, HostAdder::Done done);
   void use_up_founding_mark();
@@ -65,12 +69,7 @@ class Member {
   io::Loop work_loop_;
   io::Loop group_loop_;
   std::unique_ptr<io::Timer> stopping_;
-  std::shared_ptr<store::Reserve> reserve_;
-  std::unique_ptr<store::Disk> store_disk_;
-  std::unique_ptr<store::GroupStore> group_store_;  // of a voter
-  std::unique_ptr<store::HostStore> host_store_;
-  store::LoadedGroup loaded_group_;
-  store::LoadedHost loaded_host_;
+  std::unique_ptr<Stores> stores_;
   std::string path_;                // of the member file
   spec::MemberFile file_;           // as at the start
   Texts texts_;                     // of the files that are in use
@@ -78,11 +77,11 @@ class Member {
   std::uint64_t certificates_ = 0;  // the digest of those in use
   std::string problem_;             // with them; empty: there is none
   bool told_wrong_ = false;
+  bool wants_restart_ = false;
   std::uint64_t certificates_seen_ = 0;  // the digest of the files at the last look
   std::unique_ptr<io::Timer> next_look_;
   std::unique_ptr<io::Timer> founding_;  // runs while the founding mark is there
   std::string incarnation_;
-  std::uint64_t starts_ = 0;
   std::uint64_t host_generation_ = 1;  // the newest that this host heard of
   std::unique_ptr<io::Worker> disk_;
   std::unique_ptr<io::Worker> parser_;

@@ -42,8 +42,10 @@ Agent::Agent(io::Loop& loop, io::Loop& work, AgentConfig config,
 Agent::~Agent() = default;
 
 void Agent::start() {
-  uplinks_.set_configured(config_.configured);
-  uplinks_.set_voters(config_.voters);
+  if (config_.stores) {
+    uplinks_.set_configured(config_.configured);
+    uplinks_.set_voters(config_.voters);
+  }
   sweeper_.start_repeating(kSweepEvery, [this] { sweep(); });
   recaller_.start(kRecallsAfter, [this] {
     if (auto watches = saved_.take()) agent_.recall(std::move(*watches));
@@ -91,6 +93,7 @@ void Agent::take_watches(const wire::Watches& watches) {
 }
 
 void Agent::take_voters(std::vector<wire::Voter> all) {
+  if (!config_.stores) return;
   if (std::string told = encode(all); told != voters_kept_) {
     voters_kept_ = std::move(told);
     to_work([this, all] { config_.keep_voters(all); });

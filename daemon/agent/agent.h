@@ -32,6 +32,7 @@ struct AgentConfig {
   std::function<void(std::vector<wire::Voter>)> keep_voters = [](const auto&) {};
   std::string data_dir{};                 // for SavedWatches
   std::vector<wire::Voter> configured{};  // the voters as the host configuration has them
+  bool stores = true;                     // false: nothing is durable here, so it dials no voter
 };
 
 class Agent final : public GroupSide {

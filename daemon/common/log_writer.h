@@ -14,9 +14,9 @@
 
 namespace fettle::daemon {
 
-/// The exit code of a process whose disk failed: the service manager must not restart it.
+/// The exit code of a process whose disk failed. Its next start verifies the files.
 inline constexpr int kExitDiskFailed = 74;
-/// The exit code of a process that could not wait for room on a full disk: it is to be restarted.
+/// The exit code of a process that has used up its reserve on a full disk.
 inline constexpr int kExitDiskFull = 75;
 /// The exit code for an error of a store.
 inline int exit_code_for(const Error& error) {

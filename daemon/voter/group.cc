@@ -26,7 +26,7 @@ Group::Group(io::Loop& loop, io::Loop& work, io::Worker& disk, store::GroupStore
       sweeper_(loop),
       watches_pause_(loop) {
   loop.measure_lag();
-  if (voter_.config().alone) return;
+  if (voter_.config().alone || !voter_.config().stores) return;
   links_ = std::make_unique<Links>(loop, std::move(tls), link_events());
 }
 
@@ -105,6 +105,7 @@ void Group::at_end_of_turn(std::function<void()> task) {
 }
 
 void Group::set_alarm(core::Time at) {
+  if (!voter_.config().stores) return;  // or an only voter would elect itself
   alarm_.start(at - now(), [this] { voter_.on_alarm(); });
 }
 

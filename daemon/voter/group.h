@@ -63,7 +63,9 @@ class Group final : public GroupSide, private group::Host {
   void at_end_of_turn(std::function<void()> task) override;
   void in_next_turn(std::function<void()> task) override { loop_.post_always(std::move(task)); }
   void set_alarm(core::Time at) override;
-  void save(raft::Persist batch) override { writer_.write(std::move(batch)); }
+  void save(raft::Persist batch) override {
+    if (voter_.config().stores) writer_.write(std::move(batch));
+  }
   void log(group::Level level, const std::string& line) override;
   void halt(const std::string& why) override;
   void parse(core::Spec spec, std::function<void(Result<core::Spec>)> done) override;
@@ -110,7 +112,7 @@ class Group final : public GroupSide, private group::Host {
   group::Voter voter_;
   group::Network nobody_;
   OutdatedMembers outdated_;
-  std::unique_ptr<Links> links_;  // null: this member is alone
+  std::unique_ptr<Links> links_;  // null: this member is alone, or cannot store
   LogWriter writer_;
   Readers readers_;
   Windows windows_;  // asked by a leader

@@ -15,14 +15,16 @@ constexpr core::DiskLimits kDataLimits{.free_bytes = std::uint64_t{1} << 30U};
 
 }  // namespace
 
-DataDisk::DataDisk(io::Loop& loop, std::string member, std::string data_dir,
-                   std::shared_ptr<store::Reserve> reserve)
+DataDisk::DataDisk(io::Loop& loop, std::string member, DataPlace place,
+                   std::shared_ptr<store::Reserve> reserve, std::function<void()> on_room)
     : member_(std::move(member)),
-      data_dir_(std::move(data_dir)),
+      place_(std::move(place)),
+      on_room_(std::move(on_room)),
+      damaged_(place_.damaged()),
       reserve_(std::move(reserve)),
       faults_(kDataLimits),
-      call_(loop, data_dir_) {
-  take(io::measure_file_system(data_dir_, 0));
+      call_(loop, place_.data_dir) {
+  take(io::measure_file_system(place_.data_dir, 0));
 }
 
 void DataDisk::take(const Result<core::FileSystem>& disk) {
@@ -32,27 +34,50 @@ void DataDisk::take(const Result<core::FileSystem>& disk) {
 }
 
 void DataDisk::measure() {
-  const auto disk = std::make_shared<Result<core::FileSystem>>();
-  const auto read = [disk, path = data_dir_, reserve = reserve_] {
-    reserve->refill();
-    *disk = io::measure_file_system(path, 0);
+  struct Found {
+    Result<core::FileSystem> disk;
+    std::string damaged;
+    bool has_room = false;
   };
-  call_.start(read, [this, disk] { take(*disk); });
+  const auto found = std::make_shared<Found>();
+  const auto read = [found, place = place_, reserve = reserve_] {
+    if (place.unwritable.empty()) reserve->refill();
+    found->disk = io::measure_file_system(place.data_dir, 0);
+    found->damaged = place.damaged();
+    found->has_room = place.has_room && place.has_room();
+  };
+  call_.start(read, [this, found] {
+    take(found->disk);
+    damaged_ = found->damaged;
+    if (found->has_room && !full_) on_room_();
+  });
+}
+
+/// Ends a sentence on the disk. Empty: it has no problem.
+std::string DataDisk::about_disk() const {
+  if (!place_.unwritable.empty()) {
+    return (full_ ? "is full" : "cannot be written: " + place_.unwritable) +
+           ". Fettle goes on repairing, and keeps its history in memory. To do: " + place_.advice();
+  }
+  if (full_ || reserve_->is_needed())
+    return "is full. Fettle goes on repairing. To do: free some space";
+  return std::string(to_string(fault_));
 }
 
 std::map<std::string, std::string> DataDisk::problems() const {
-  const std::string disk = "the disk of the data directory of " + member_ + " (" + data_dir_ + ") ";
-  if (full_ || reserve_->is_needed()) {
-    const char* outlook = reserve_->is_empty()
-                              ? "Fettle has no reserve there, so its repairs may wait for room"
-                              : "Fettle goes on repairing while its reserve lasts";
-    return {{core::full_disk_key(member_), disk + "is full"},
-            {core::disk_key(member_), disk + "is full. " + outlook + ". To do: free some space"}};
+  const std::string disk =
+      "the disk of the data directory of " + member_ + " (" + place_.data_dir + ") ";
+  std::map<std::string, std::string> all;
+  if (full_ || reserve_->is_needed()) all[core::full_disk_key(member_)] = disk + "is full";
+  std::string text = about_disk();
+  if (!damaged_.empty()) {
+    text = "has damaged data: " + damaged_ +
+           ", now set aside as damaged-*. Fettle goes on without that history. To do: check the "
+           "disk, and then move those files away" +
+           (text.empty() ? "" : ". The disk also " + text);
   }
-  if (fault_ == core::DiskFault::None) return {};
-  const char* outlook =
-      fault_ == core::DiskFault::ReadOnly ? ". fettled stops when it cannot write" : "";
-  return {{core::disk_key(member_), disk + std::string(to_string(fault_)) + outlook}};
+  if (!text.empty()) all[core::disk_key(member_)] = disk + text;
+  return all;
 }
 
 }  // namespace fettle::daemon

@@ -82,7 +82,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                    std::bind_front(&Observer::opinions, &observer_),
                    [this] { return directors_.gateway_sights(outages_.reports()); },
                    std::bind_front(&DirectorWatcher::steer_by, &directors_),
-                   std::bind_front(&Work::watch, this)}),
+                   std::bind_front(&Work::watch, this), config_.why_absent}),
       at_hand_(loop, parser, sender_, std::bind_front(&Work::ask_for_needs, this),
                [this](AtHand::Lacks lacks) {
                  lacks_ = std::move(lacks);
@@ -92,7 +92,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
                   [this](ContainerCheck::Problems problems) {
                     if (std::exchange(container_problems_, problems) != problems) tell_lacks();
                   }),
-      data_disk_(loop, config_.self, config_.data_dir, config_.reserve),
+      data_disk_(loop, config_.self, config_.place, config_.reserve, config_.on_room),
       counting_(loop),
       judging_(loop),
       readying_(loop),
@@ -112,6 +112,10 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
     return spec::EngineSettings::of(io::read_command(pid)).sleeps();
   };
   performer_.ask_before_acting(std::bind_front(&UnitReports::instead_of, &units_));
+  performer_.ask_before_acting([this](const core::Task& task) {
+    const auto refusal = lost_history_.instead_of(task);
+    return refusal ? refusal : leaderless_.repair().instead_of(task);
+  });
   performer_.on_change(std::bind_front(&HeldFile::changed, &held_));
   performer_.replace_runners_by([this](core::RunnerOrder order, core::RunnerOrder::Done done) {
     causes_.ends_process_of(order.node);
@@ -172,6 +176,7 @@ GroupEvents Work::events() {
       .happened =
           [this](const std::vector<core::Event>& events) {
             if (server_ != nullptr) server_->publish(events);
+            for (const core::Event& one : events) lost_history_.take(one);
             const bool applied = std::ranges::any_of(
                 events, [](const core::Event& one) { return one.kind == "spec.applied"; });
             if (applied) look_at_hand();
@@ -395,12 +400,6 @@ void Work::get_ready() {
 }
 
 void Work::read(api::Question question, bool linearizable, api::ReadDone done) {
-  // No verdict can change meanwhile, so a dead node would still be shown as healthy.
-  if (linearizable && config_.votes && config_.reserve->is_awaited()) {
-    const std::string why = "the disk of " + config_.data_dir + " is full, so " + config_.self +
-                            " records and repairs nothing. To do: free some space";
-    return loop_.post_always([why, done = std::move(done)] { done(fail(Code::Io, why)); });
-  }
   if (api::take_own_view_wish(question) && !linearizable)
     return read_own_view(question, std::move(done));
   group_->read(std::move(question), linearizable, std::move(done));

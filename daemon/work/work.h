@@ -20,6 +20,7 @@
 #include "daemon/work/firewall_keeper.h"
 #include "daemon/work/held_file.h"
 #include "daemon/work/leaderless/leaderless.h"
+#include "daemon/work/lost_history.h"
 #include "daemon/work/observer.h"
 #include "daemon/work/outage_watch.h"
 #include "daemon/work/performer.h"
@@ -33,7 +34,7 @@ namespace fettle::daemon {
 
 struct WorkConfig {
   std::string self;
-  std::string data_dir;
+  std::string data_dir;  // DataPlace::folder
   core::AllowList allow;
   std::string container_socket;
   std::string gateway_socket;
@@ -48,6 +49,10 @@ struct WorkConfig {
   std::function<void(std::uint64_t digest, std::function<void()> then)> before_apply;
   std::function<void(api::HostRequest, std::function<void(Result<std::string>)>)> add_host{};
   std::shared_ptr<store::Reserve> reserve{};  // of the data directory; required
+  DataPlace place{};                          // required
+  std::function<void()> on_room{};            // as of DataDisk
+  std::string why_absent{};                   // as of Stores
+  bool has_lost_log = false;
   bool keeps_firewall = false;                // this is the system's daemon
 };
 
@@ -162,6 +167,7 @@ class Work final : public api::Backend {
   ContainerCheck::Problems container_problems_;
   core::Behind behind_;
   DataDisk data_disk_;
+  LostHistory lost_history_{config_.has_lost_log};
   UnitReports units_{loop_, parser_, config_.self};
   std::unique_ptr<FirewallKeeper> firewall_;
   io::Timer counting_;

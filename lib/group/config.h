@@ -24,6 +24,9 @@ struct Config {
   bool files_are_spec = false;  // where it stands alone; else they are for a group without one
   AgentRights agent_rights;
   std::uint64_t seed = 1;
+  /// False: nothing is durable here, so it has no links, holds no election and saves nothing.
+  bool stores = true;
+  std::string why_absent;  // an alert's text, if its own data keeps it out of the cluster
 
   // Bounds, which the simulator draws small.
   raft::Config raft;  // name, timing and seed are filled in

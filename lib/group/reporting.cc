@@ -129,6 +129,7 @@ void Voter::watch_leadership() {
       self() + " does not reach:";
   for (const std::string& peer : out_of_reach()) text += " " + peer;
   text += ". To do: start fettled there, or repair the network between them";
+  if (!caught_up_ && !config_.why_absent.empty()) text = config_.why_absent;
   send_distress(no_leader_, "cluster.no_leader", text,
                 "the cluster " + config_.cluster + " has a leader again");
 }
@@ -149,6 +150,10 @@ void Voter::watch_disk() {
 void Voter::send_distress(Distress& distress, const std::string& kind, const std::string& trouble,
                           const std::string& over) {
   if (!caught_up_ && !logged_spec_) logged_spec_ = spec_at_end(engine_, raft_.log());
+  // A voter that has lost its log knows only the receivers in its own files.
+  if (logged_spec_ && !config_.why_absent.empty() && logged_spec_->receivers.empty() &&
+      config_.spec)
+    logged_spec_ = config_.spec;
   const core::Spec& spec = logged_spec_ ? *logged_spec_ : engine_.state().spec;
   Sending sending = distress.take(spec, trouble + " (" + kind + ")", over);
   const core::Alert& alert = sending.alert;

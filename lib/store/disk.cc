@@ -48,7 +48,7 @@ class HostFile final : public File {
       if (put < 0 && errno == EINTR) continue;
       if (put <= 0) {
         const int error = put < 0 ? errno : ENOSPC;
-        if (is_out_of_space(error) && reserve_ != nullptr && reserve_->make_room()) continue;
+        if (is_out_of_space(error) && reserve_ != nullptr && reserve_->release()) continue;
         return failed("write", path_, error);
       }
       offset += static_cast<std::size_t>(put);

@@ -1,5 +1,7 @@
 #include "store/host_store.h"
 
+#include <algorithm>
+
 #include "base/bytes.h"
 
 namespace fettle::store {
@@ -122,9 +124,9 @@ Status HostStore::forget_below(Index index) {
   return forgotten;
 }
 
-Result<std::uint64_t> HostStore::count_start() {
+Result<std::uint64_t> HostStore::count_start(std::uint64_t at_least) {
   HostTip tip = tip_;
-  ++tip.starts;
+  tip.starts = std::max(tip.starts + 1, at_least);
   FETTLE_CHECK(db_->transaction([&]() -> Result<std::string> { return encode(tip); }));
   tip_ = tip;
   return tip_.starts;

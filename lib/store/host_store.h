@@ -45,8 +45,10 @@ class HostStore {
   Status save(const std::vector<core::executor::Journal>& writes);
   /// Deletes the entries whose fence stands below `index`.
   Status forget_below(Index index);
-  /// Counts this start: grows by one each time, so that sequences of a restarted member go on.
-  Result<std::uint64_t> count_start();
+  /// Counts this start: grows each time, so that sequences of a restarted member go on.
+  Result<std::uint64_t> count_start(std::uint64_t at_least = 0);
+  /// No start has been counted in it.
+  [[nodiscard]] bool is_unused() const { return tip_.starts == 0; }
   /// The incarnation of the member whose only database this is: `fresh`, durably, if it had none.
   Result<std::string> incarnation(const std::string& fresh);
 

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <thread>
 #include <tuple>
 #include <utility>
 
@@ -55,18 +54,6 @@ bool Reserve::release() {
   measure();
   if (is_empty() || truncate(path_.c_str(), bytes_ - kStepBytes) != 0) return false;
   bytes_ -= kStepBytes;
-  return true;
-}
-
-bool Reserve::is_awaited() const {
-  return std::chrono::steady_clock::now() < awaited_until_.load();
-}
-
-bool Reserve::make_room() {
-  if (release()) return true;
-  if (!waits_) return false;
-  awaited_until_ = std::chrono::steady_clock::now() + 5 * kRetryEvery;
-  std::this_thread::sleep_for(kRetryEvery);
   return true;
 }
 

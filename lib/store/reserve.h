@@ -4,7 +4,6 @@
 #pragma once
 
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <mutex>
 #include <string>
@@ -20,7 +19,6 @@ class Reserve {
   /// system the reserve is an eighth of it.
   static constexpr std::int64_t kBytesMax = std::int64_t{32} << 20U;
   static constexpr std::int64_t kStepBytes = std::int64_t{8} << 10U;
-  static constexpr std::chrono::milliseconds kRetryEvery{200};
 
   /// Keeps what an earlier process left at `path`, and allocates nothing before refill().
   explicit Reserve(std::string path);
@@ -29,16 +27,9 @@ class Reserve {
   void refill();
   /// Frees one step. False: nothing is left. Blocks.
   bool release();
-  /// For a write that was refused for lack of space. True: try it again, since a step was freed or
-  /// kRetryEvery has passed. False: nothing is left, and writers are not to wait.
-  bool make_room();
-  /// Off at first. A process that starts or stops should fail rather than wait.
-  void set_waiting(bool wait) { waits_ = wait; }
 
   /// A write has found the disk full since the reserve was last whole.
   [[nodiscard]] bool is_needed() const { return needed_; }
-  /// A write waits for room just now.
-  [[nodiscard]] bool is_awaited() const;
   [[nodiscard]] bool is_empty() const { return bytes_ == 0; }
 
  private:
@@ -48,8 +39,6 @@ class Reserve {
   std::mutex mutex_;  // for changes of the file
   std::atomic<std::int64_t> bytes_{0};
   std::atomic<bool> needed_{false};
-  std::atomic<std::chrono::steady_clock::time_point> awaited_until_;
-  std::atomic<bool> waits_{false};
 };
 
 }  // namespace fettle::store

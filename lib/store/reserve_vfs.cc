@@ -20,7 +20,7 @@ int write_with_reserve(sqlite3_file* file, const void* bytes, int size, sqlite3_
     const bool full =
         result == SQLITE_FULL || (result == SQLITE_IOERR_WRITE && is_out_of_space(errno));
     if (!full) return result;
-    if (!own->reserve->make_room()) return SQLITE_FULL;
+    if (!own->reserve->release()) return SQLITE_FULL;
   }
 }
 

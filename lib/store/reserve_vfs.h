@@ -1,5 +1,5 @@
 // ReserveVfs: SQLite's default VFS, except that a write which the disk refuses for lack of space is
-// repeated once the reserve has made room. SQLite sees only a slow write.
+// repeated once the reserve has made room. SQLite sees it fail only when that is used up.
 #pragma once
 
 #include <sqlite3.h>

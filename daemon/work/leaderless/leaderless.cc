@@ -24,7 +24,6 @@ Leaderless::Leaderless(io::Loop& loop, OpenAlertFile& sender, Performer& perform
                                  log::event(event);
                                }}) {
   file_.load_into(repair_);
-  performer.ask_before_acting(std::bind_front(&core::OwnRepair::instead_of, &repair_));
   timer_.start_repeating(kEvery, [this] { tick(); });
 }
 
@@ -33,6 +32,7 @@ void Leaderless::use(AgentFallback fallback) {
   if (alerts_ || !fallback_->has_gateway) return;
   alerts_.emplace(fallback_->cluster, host_.self, host_.starts,
                   io::Loop::now() - repair_.leaderless_for().value_or(core::Duration{0}));
+  alerts_->explain(host_.why_absent);
 }
 
 void Leaderless::take_extract(const std::string& extract, std::set<std::string> spare) {
@@ -43,6 +43,8 @@ void Leaderless::take_extract(const std::string& extract, std::set<std::string> 
 
 void Leaderless::set_led(bool led) {
   repair_.set_led(led);
+  if (led) host_.why_absent.clear();
+  if (led && alerts_) alerts_->explain("");
   if (led && view_) tick();
 }
 

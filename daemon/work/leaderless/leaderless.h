@@ -31,6 +31,7 @@ class Leaderless {
     std::function<OwnView::Sights()> sights;
     std::function<void(const OwnView&)> steer;
     std::function<void(const std::vector<core::Watch>&)> watch;
+    std::string why_absent;  // as OwnAlerts::explain() takes it
   };
 
   /// Reads its file, and blocks. `sender` and `performer` outlive it.

@@ -73,11 +73,12 @@ std::string OwnAlerts::text(core::Time now, const AgentFallback& fallback,
     (is_news ? news : known).push_back(sentence);
   }
   const core::Duration lasts = std::chrono::floor<std::chrono::seconds>(now - led_at_);
+  const std::string advice =
+      "To do: start " + few(fallback.voters) +
+      " and its fettled, or repair the network. If it is gone for good: fettle takeover";
   return first_sentences(news) + self_ + " has reached no leader for " + core::to_string(lasts) +
          ". " + view.repairs() + " " + first_sentences(view.capacity()) + first_sentences(known) +
-         "To do: start " + few(fallback.voters) +
-         " and its fettled, or repair the network. If it is gone for good: fettle takeover "
-         "(cluster.no_leader)";
+         (why_absent_.empty() ? advice : why_absent_) + " (cluster.no_leader)";
 }
 
 }  // namespace fettle::daemon

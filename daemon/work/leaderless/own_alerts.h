@@ -24,6 +24,10 @@ class OwnAlerts {
   /// `starts` grows with each start of this member, so that no two messages have one id.
   OwnAlerts(const std::string& cluster, std::string self, std::uint64_t starts, core::Time now);
 
+  /// Why this host reaches no leader, and what to do. Empty: the voters or the network are at
+  /// fault.
+  void explain(std::string why) { why_absent_ = std::move(why); }
+
   /// About once a second. Returns the message that is due; finished() must follow if it names a
   /// receiver.
   std::optional<group::Sending> due(core::Time now, bool led, const AgentFallback& fallback,
@@ -47,6 +51,7 @@ class OwnAlerts {
                                  const OwnView& view) const;
 
   std::string self_;
+  std::string why_absent_;
   core::State state_;  // it has only the cluster's name
   group::Distress distress_;
   core::Time led_at_;

@@ -179,7 +179,7 @@ test('under systemd: ready, watched over both loops, stopped clean, not restarte
           ['failed', 'exit-code', '2', '0'],
         );
         const { RestartPreventExitStatus: kept } = await host.show('RestartPreventExitStatus');
-        assert.strictEqual(kept, '2 74 76');
+        assert.strictEqual(kept, '2 76');
         assert.match(await host.journal(), /fettled\.yaml:1:1: alow: .*did you mean "allow"/);
       });
     }),
