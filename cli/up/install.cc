@@ -149,6 +149,7 @@ Status report_start(const Settings& settings, const std::string& unit) {
 
 /// It keeps no claim. A unit that runs already has those ports, and its engine keeps its own.
 Status try_ports(const Options& options, Settings& settings) {
+  FETTLE_CHECK(setup::check_not_worker(settings.command, setup::this_host()));
   PortClaims claims;
   const bool runs = holder_of(settings.paths).has_value();
   const auto record = runs ? read_record(settings.paths) : std::nullopt;

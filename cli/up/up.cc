@@ -166,6 +166,11 @@ Result<int> serve_with(const Options& options, Settings& settings,
   const bool is_unattended = settings.is_unit || settings.container ||
                              (!options.name.empty() && read_record(settings.paths));
   if (!is_unattended) FETTLE_CHECK(read_named_files(options, "", settings));
+  if (const Status serves = setup::check_not_worker(settings.command, setup::this_host());
+      !serves) {
+    if (!is_unattended) return std::unexpected(serves.error());
+    step_aside(settings, serves.error().what);
+  }
   const bool steps_aside = !trial && may_step_aside(options, settings);
   SharedState& shared = SharedState::get();
   auto folder = Folder::take(settings.paths);
