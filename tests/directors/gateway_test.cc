@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "directors/gateway/crash_witness.h"
 #include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/gateway_director.h"
 #include "directors/gateway/repair_outlook.h"
@@ -300,6 +301,32 @@ TEST_F(GatewayControl, TenThousandAttemptsAreParsedOffTheLoop) {
   const core::RequestsLook requests = result.value().requests.value_or(core::RequestsLook{});
   ASSERT_EQ(requests.running.size(), 10'000U);
   EXPECT_EQ(requests.running.back().answered, 7U);
+}
+
+TEST(CrashWitness, ReportsOnlyTheCrashOfAKnownProcessAndGathersFurtherOnes) {
+  CrashWitness witness;
+  const auto meets = [&](const char* process, bool after_crash) {
+    witness.polled("chat",
+                   {.process = process,
+                    .after_crash = after_crash,
+                    .status = gateway::ServiceStatus{.servers = {{.running = 2}}, .waiting = 1}});
+  };
+  const auto report_at = [&](core::Duration after) {
+    const auto report = witness.report("gpu1", core::Time{} + after);
+    return report.empty() ? std::string() : report.begin()->second;
+  };
+  meets("after a power cut", true);
+  meets("upgraded", false);
+  meets("after a power cut", true);
+  EXPECT_EQ(report_at({}), "");
+  meets("a", true);
+  const std::string first = report_at({});
+  EXPECT_TRUE(first.contains("about 3 requests")) << first;
+  meets("b", true);
+  meets("c", true);
+  EXPECT_EQ(report_at(CrashWitness::kReportedFor / 2), first);
+  EXPECT_TRUE(report_at(CrashWitness::kReportedFor).contains("2 times"));
+  EXPECT_EQ(report_at(2 * CrashWitness::kReportedFor), "");
 }
 
 }  // namespace fettle::directors::gateway_test

@@ -21,6 +21,14 @@ TEST(GatewayProtocol, AConfigurationComesBackAsItWas) {
   EXPECT_EQ(std::get<Configure>(parse_order(line).value()).service, config);
 }
 
+TEST(GatewayProtocol, AListWithoutACheckOfHostKeepsThatOfOllama) {
+  const auto check_in = [](const char* line) {
+    return std::get<Configure>(parse_order(line).value()).service.host_check;
+  };
+  EXPECT_EQ(check_in(R"({"configure":{"engine":"ollama"}})"), HostCheck::Listener);
+  EXPECT_EQ(check_in(R"({"configure":{"engine":"ollama","host_check":"none"}})"), HostCheck::None);
+}
+
 TEST(GatewayProtocol, TheSpellingStays) {
   EXPECT_EQ(to_line(SetServer{.service = "s", .server = "a", .admin = Admin::Drain}),
             R"({"set":{"service":"s","server":"a","admin":"drain","vacate":false}})"

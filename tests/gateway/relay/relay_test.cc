@@ -1,4 +1,4 @@
-// The parts of gateway/relay that need no socket: its budgets, and the reader of HTTP.
+// The parts of gateway/relay that need no loop: its budgets, its ports, and the reader of HTTP.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -8,6 +8,7 @@
 
 #include "gateway/relay/budgets.h"
 #include "gateway/relay/http_reader.h"
+#include "io/net/lingering_port.h"
 #include "io/net/stream.h"
 
 namespace fettle::gateway::relay_test {
@@ -47,6 +48,37 @@ TEST(Shortage, IsNeitherAMissingRouteNorAMissingPermission) {
   }
   const io::SockAddress loopback = io::parse_numeric("127.0.0.1", 9).value();
   EXPECT_EQ(io::end_of_connect(UV_EADDRNOTAVAIL, loopback), io::End::Shortage);
+}
+
+/// Listens as whisper.cpp does. It is not open if the port is taken.
+io::Descriptor sharing_listener(const io::SockAddress& at) {
+  io::Descriptor made(socket(AF_INET, SOCK_STREAM, 0));
+  const int on = 1;
+  setsockopt(made.get(), SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
+  if (bind(made.get(), at.raw(), sizeof at.storage) != 0 || listen(made.get(), 1) != 0)
+    made.reset();
+  return made;
+}
+
+TEST(LingeringPort, IsTakenAfterItsServerHasEndedAndIsNeverShared) {
+  io::SockAddress at = io::parse_numeric("127.0.0.1", 0).value();
+  io::Descriptor engine = sharing_listener(at);
+  socklen_t size = sizeof at.storage;
+  ASSERT_EQ(getsockname(engine.get(), reinterpret_cast<sockaddr*>(&at.storage), &size), 0);
+  io::Descriptor client(socket(AF_INET, SOCK_STREAM, 0));
+  ASSERT_EQ(connect(client.get(), at.raw(), size), 0);
+  close(accept(engine.get(), nullptr, nullptr));
+  char none = 0;
+  ASSERT_EQ(read(client.get(), &none, 1), 0);
+  client.reset();
+  EXPECT_FALSE(io::is_lingering_port(at));
+  EXPECT_LT(io::take_lingering_port(at, 1).get(), 0);
+
+  engine.reset();
+  EXPECT_TRUE(io::is_lingering_port(at));
+  const io::Descriptor taken = io::take_lingering_port(at, 1);
+  EXPECT_GE(taken.get(), 0);
+  EXPECT_LT(sharing_listener(at).get(), 0);
 }
 
 class Cgroups : public testing::Test {

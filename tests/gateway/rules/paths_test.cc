@@ -49,6 +49,24 @@ TEST(Transparent, OnlyAProxyOnLoopbackNamesTheClientButAnyNamesTheUrl) {
     EXPECT_EQ(passed(peer), "https h 172.17.0.1 ") << peer;
 }
 
+TEST(Transparent, HostIsReplacedOnlyWhereTheEngineDidNotCheckItBefore) {
+  const auto keeps = [](HostCheck check, const char* listen, const char* reached) {
+    RequestHead head{.headers = {{"Origin", "http://gpu1"}},
+                     .host = "gpu1",
+                     .peer = reached,
+                     .reached = reached};
+    prepare_for_node(head, {.listen = listen, .transparent = true, .host_check = check}, true);
+    const bool kept = head.keeps_host == KeepsHost::Always;
+    EXPECT_EQ(value_of(head.headers, "origin").empty(), !kept);
+    return kept;
+  };
+  EXPECT_TRUE(keeps(HostCheck::None, "0.0.0.0:80", "10.0.0.1"));
+  EXPECT_TRUE(keeps(HostCheck::Listener, "127.0.0.1:80", "127.0.0.1"));
+  EXPECT_FALSE(keeps(HostCheck::Listener, "0.0.0.0:80", "127.0.0.1"));
+  EXPECT_TRUE(keeps(HostCheck::Connection, "[::]:80", "::ffff:127.0.0.1"));
+  EXPECT_FALSE(keeps(HostCheck::Connection, "[::]:80", "::ffff:10.0.0.1"));
+}
+
 TEST(Paths, AProfileAddsItsOwn) {
   Rig gateway;
   use_engine(gateway, "vllm");

@@ -278,6 +278,51 @@ TEST(GatewayRouting, NoRequestQueuesBehindALongPromptWhileAPeerIsFree) {
   EXPECT_EQ(served_by(gateway, "{}"), "b");
 }
 
+TEST(GatewayRouting, ADiversionLapsesWithoutFettledAndHoldsAgainWithIt) {
+  Rig gateway({"a", "b"});
+  gateway.order(SetServer{.service = "s", .server = "b", .weight = 0});
+  const auto served_by_b = [&] {
+    int count = 0;
+    for (int i = 0; i < 10; ++i) {
+      gateway.ask("{}", "/v1/embeddings");
+      count += gateway.calls.back().server == "b" ? 1 : 0;
+      gateway.calls.back().respond(200, "{}");
+    }
+    return count;
+  };
+  EXPECT_EQ(served_by_b(), 0);
+  gateway.pass(Suspicions::kValidFor + kTick);
+  EXPECT_GT(served_by_b(), 0);
+  EXPECT_EQ(gateway.survey().servers.at(1).weight, 0U) << "fettled must find its diversion";
+  gateway.hang({});
+  EXPECT_EQ(served_by_b(), 0);
+}
+
+TEST(GatewayRouting, ALastResortServesOnlyWithoutFettledAndWithoutAnotherServer) {
+  Rig gateway;
+  gateway.config.servers.at(1).last_resort = true;
+  gateway.order(Configure{gateway.config});
+  gateway.set("b", Admin::Maint);
+  gateway.set("c", Admin::Maint);
+  gateway.kill("a");
+  gateway.ask(chat("q"));
+  gateway.pass(Suspicions::kValidFor / 2);
+  EXPECT_TRUE(gateway.open_at("b").empty());
+  gateway.pass(Suspicions::kValidFor);
+  EXPECT_EQ(gateway.open_at("b").size(), 1U);
+
+  gateway.kill("b");
+  gateway.ask(chat("r"));
+  gateway.pass(Suspicions::kValidFor);
+  EXPECT_TRUE(gateway.open_at("c").empty()) << "an operator may have taken it out";
+
+  gateway.health["a"] = gateway.health["b"] = Rig::Health::Good;
+  gateway.pass(Suspicions::kValidFor);
+  const std::size_t at_b = gateway.open_at("b").size();
+  for (const char* question : {"s", "t", "u"}) gateway.ask(chat(question));
+  EXPECT_EQ(gateway.open_at("b").size(), at_b);
+}
+
 TEST(GatewayRouting, WeightsShareRequestsAndAFullServerIsPassedOver) {
   Rig gateway({"a", "b"});
   gateway.order(SetServer{.service = "s", .server = "b", .weight = 25});

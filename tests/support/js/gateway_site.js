@@ -90,7 +90,7 @@ class GatewaySite {
     await soon(() => this.identity());
   }
 
-  /** @returns {Promise<{process: string, older_runs: boolean}>} */
+  /** @returns {Promise<{process: string, older_runs: boolean, after_crash: boolean}>} */
   identity() {
     return sendLine(this.socket, '{"survey":{"service":"chat"}}');
   }

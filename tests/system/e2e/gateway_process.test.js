@@ -24,6 +24,7 @@ describe('the saved list', { concurrency: 4 }, () => {
     await site.set('a', { admin: 'maint' });
     await site.set('b', { weight: 7 });
     await restart(site);
+    assert.ok((await site.identity()).after_crash);
     assert.deepStrictEqual((await site.status()).servers.map((one) => [one.admin, one.weight]),
       [['maint', 100], ['ready', 7], ['ready', 100]]);
     const [client, first] = await site.stream(['1']);
@@ -31,6 +32,20 @@ describe('the saved list', { concurrency: 4 }, () => {
     (await site.next()).say('2').finish();
     await client.isAnswer('12');
     assert.strictEqual(site.servers.a.seen.length, 0);
+  });
+
+  story('follows no crash after an upgrade, a restart or a stop', {}, async (site) => {
+    for (const signal of ['SIGHUP', 'SIGUSR2', 'SIGTERM']) {
+      const before = await site.identity();
+      if (signal === 'SIGHUP') {
+        process.kill(site.process.pid, signal);
+      } else {
+        await site.scene.processes.kill('gateway', signal).exit;
+        await site.start();
+      }
+      await soon(async () => assert.notStrictEqual((await site.identity()).process, before.process));
+      assert.strictEqual((await site.identity()).after_crash, false, signal);
+    }
   });
 
   for (const [what, text] of [['cut off', '{"services":[{"na'], ['of another form', '[1]\n'], ['binary', '\0\xff\0']]) {

@@ -16,9 +16,9 @@ const TRANSPARENT = { servers: 'a', keys: { transparent: true } };
 const UPGRADE = 'Connection: Upgrade\r\nUpgrade: websocket\r\n';
 const HANDSHAKE = `GET /ws HTTP/1.1\r\nHost: x\r\n${UPGRADE}\r\n`;
 
-/** @type {(site: GatewaySite) => Promise<[import('../../support/js/gateway_clients.js').Wire, import('node:net').Socket]>} */
-async function openWebSocket(site) {
-  const wire = site.wire().send(HANDSHAKE);
+/** @type {(site: GatewaySite, target?: string) => Promise<[import('../../support/js/gateway_clients.js').Wire, import('node:net').Socket]>} */
+async function openWebSocket(site, target = '/ws') {
+  const wire = site.wire().send(HANDSHAKE.replace('/ws', target));
   const [, socket] = await once(site.servers.a.listener, 'upgrade');
   socket.on('error', () => {}).write(`HTTP/1.1 101 Switching Protocols\r\n${UPGRADE}\r\nhello`);
   await wire.sees('\r\n\r\nhello');
@@ -55,11 +55,25 @@ describe('a WebSocket', { concurrency: true }, () => {
     assert.deepStrictEqual((await wire.sees('path_not_allowed')).statuses, [400, 403]);
   });
 
-  story('does not keep an old process alive', TRANSPARENT, async (site) => {
-    const [wire] = await openWebSocket(site);
+  story('passes at /v1/realtime by default', { servers: 'a' }, async (site) => {
+    await openWebSocket(site, '/v1/realtime?model=m');
+  });
+
+  story('outlasts a reload and delays no drain, but ends at a stop', TRANSPARENT, async (site) => {
+    const [wire, socket] = await openWebSocket(site);
+    const idle = site.wire();
+    await once(idle.socket, 'connect');
+    const before = await site.identity();
     process.kill(site.process.pid, 'SIGHUP');
+    await idle.ended();
+    await soon(async () => {
+      const now = await site.identity();
+      assert.ok(now.process !== before.process && !now.older_runs);
+    });
+    socket.write('again');
+    await wire.sees('again');
+    process.kill(site.process.pid, 'SIGTERM');
     await wire.ended();
-    await soon(async () => assert.ok(!(await site.identity()).older_runs));
   });
 });
 
@@ -117,7 +131,7 @@ async function compareWithEngine(scene, engine, host) {
   const site = new GatewaySite(scene);
   await Promise.all([moved.start(), site.start()]);
   const servers = [{ name: 'a', host: '127.0.0.1', port: moved.port }];
-  await site.configure({ transparent: true, engine, listen: `${host}:${site.port}`, servers });
+  await site.configure({ transparent: true, engine, host_check: engine === 'ollama' ? 'listener' : 'connection', listen: `${host}:${site.port}`, servers });
   assert.deepStrictEqual(await checksAt(site.port), expected);
   if (engine !== 'ollama') return;
   assert.ok(expected.some((line) => line.includes(': 403')));
@@ -134,3 +148,25 @@ for (const engine of ['ollama', 'llamacpp']) {
     test(`${engine} at ${host} checks Host and Origin as before`, { skip }, () => Scene.play((scene) => compareWithEngine(scene, engine, host)));
   }
 }
+
+test('a remote client reaches the node from an address beyond loopback, and shares no connection with a local one', { skip: !IS_ISOLATED && 'needs a network of its own' }, () => Scene.play(async (scene) => {
+  await runToEnd('sh', ['-ec', 'for a in 10.77.0.1 10.77.0.2 10.77.0.3 fd77::1; do ip address replace $a dev lo; done'], WAIT_MS);
+  const site = new GatewaySite(scene);
+  await Promise.all([site.addServer('a'), site.start()]);
+  await site.configure({ transparent: true, listen: `[::]:${site.port}` });
+  const ways = [['127.0.0.1', '127.0.0.1', '127.0.0.1'], ['10.77.0.3', '10.77.0.2', '10.77.0.2'], ['::1', '::1', '127.0.0.1'], ['fd77::1', 'fd77::1', '10.77.0.1']];
+  for (const [localAddress, host, seen] of [...ways, ...ways]) {
+    const client = site.post('/v1/embeddings', {}, { host, localAddress });
+    const call = await site.next();
+    assert.strictEqual(call.request.socket.remoteAddress, seen, localAddress);
+    call.respond(200);
+    await client.ended();
+  }
+
+  const wire = require('node:net').connect({ host: '10.77.0.2', port: site.port }).on('error', () => {});
+  scene.atEnd(() => wire.destroy());
+  wire.write(HANDSHAKE);
+  const [, socket] = await once(site.servers.a.listener, 'upgrade');
+  assert.strictEqual(socket.remoteAddress, '10.77.0.2');
+  socket.destroy();
+}));

@@ -58,7 +58,8 @@ story('its programs are started again, and end with it', async (user) => {
 
   process.kill(user.children('/fettle-gateway')[0], 'SIGKILL');
   await up.says(/fettle-gateway was ended by signal 9. Starting it again/);
-  await eventually(() => user.isWhole(user.chat('Hello')));
+  await user.isWhole(user.chat('Hello')); // its port has stayed open
+  await eventually(async () => assert.match(await user.fettle(0, ['incidents']), /gateway on .* crashed/));
 
   // A closed terminal lets the answer finish. Its second SIGHUP does not mean "at once".
   chat = await user.heldChat();

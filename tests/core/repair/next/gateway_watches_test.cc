@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/driver/level_policy.h"
+#include "core/health/gateway_crashes.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 
@@ -28,6 +29,36 @@ TEST(GatewayWatch, ANodeHangsOnlyOnceThatIsProvenAlsoOutOfTrafficAndADeadOneDoes
   EXPECT_FALSE(watch.nodes.at("b").hangs);
   EXPECT_TRUE(watch.nodes.at("c").healthy);
   EXPECT_TRUE(watch.recovering) << "c serves";
+}
+
+TEST(GatewayWatch, OnlyANodeThatFettleTookOutAndThatWroteNoNonsenseIsALastResort) {
+  Spec spec = story_spec({"a", "b", "c", "d", "e", "f", "g"});
+  spec.services[0].max_isolated = 3;
+  ToldStory story(spec);
+  story.dies("a");
+  story.dies("b", Outcome::Nonsense);
+  story.tell(command::Isolate{.node = "c"});
+  story.live(std::chrono::seconds(30));
+  for (const auto& [name, node] : watch_of(story).nodes) {
+    EXPECT_EQ(node.out, name <= "c") << name;
+    EXPECT_EQ(node.last_resort, name == "a") << name;
+  }
+  story.tell(command::Isolate{.node = "a"});
+  EXPECT_FALSE(watch_of(story).nodes.at("a").last_resort);
+}
+
+TEST(GatewayCrash, IsOneResolvedIncidentWithAnAlert) {
+  if (EngineStory::level < kGateLoneGateway) GTEST_SKIP();
+  ToldStory story(story_spec({"a"}));
+  MemberFacts facts = story.engine.state().members.at("m1");
+  facts.lacks[gateway_crash_key("7@1")] = "It crashed";
+  story.meets(facts);
+  facts.lacks["other"] = "news";
+  story.meets(facts);
+  story.live(std::chrono::seconds(1));
+  ASSERT_EQ(story.heard.size(), 1U);
+  EXPECT_TRUE(says(story.heard.front(), "It crashed"));
+  EXPECT_TRUE(story.last_incident().resolved_at);
 }
 
 TEST(GatewayWatch, TheLastNodeRecoversWhileFettleRestartsIt) {
