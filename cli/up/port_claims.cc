@@ -8,6 +8,7 @@
 #include "cli/up/folder.h"
 #include "cli/up/stored.h"
 #include "io/net/address.h"
+#include "io/net/lingering_port.h"
 #include "spec/addresses.h"
 
 namespace fettle::cli::up {
@@ -118,6 +119,7 @@ Status claim_fixed_ports(PortClaims& claims, const Settings& settings) {
   if (!settings.in_place) return claim_port(claims, settings.listen, "--listen");
   for (const core::Address& at : settings.in_place->listen) {
     if (try_to_bind(at) == EADDRINUSE) {
+      if (io::is_lingering_port(io::parse_numeric(at.host, at.port).value())) continue;
       return fail(Code::Conflict,
                   "Another program listens at " + to_string(at) +
                       ". If that is the engine, stop it first, and disable its own unit.");
