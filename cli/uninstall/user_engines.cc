@@ -94,7 +94,7 @@ void add_own_engines(const std::string& name, Removal& removal) {
     if (!name.empty() && paths.name != name) continue;
     removal.steps.push_back({"Stop the engine " + paths.name + ", and remove " +
                                  up::unit_of_name(paths.name) + ". Its history stays in " +
-                                 paths.folder,
+                                 paths.home(),
                              [engine] { return up::uninstall(engine); }});
     if (!engine.plain) continue;
     removal.notes.push_back("Start " + paths.name + " without Fettle: sh " +

@@ -1,5 +1,6 @@
 // Folder: the private folder of one user's `fettle up`, and the lock that allows only one at a
-// time. All calls block.
+// time. If the folder's disk is full or read-only at a start, one in /dev/shm stands in for it, and
+// all commands find that until a later start is on the disk again. All calls block.
 #pragma once
 
 #include <memory>
@@ -28,7 +29,11 @@ std::vector<Paths> paths_of_all_names();
 
 /// It is this user's alone.
 bool is_private(const std::string& folder);
+/// Of Paths::home().
 Status make_private(const Paths& paths);
+
+/// Where fettled keeps its data while it cannot write to Paths::data().
+std::string memory_for_data(const Paths& paths);
 
 /// The PID of the `fettle up` that holds this folder. Absent: none does, or the folder is not this
 /// user's alone.
@@ -37,8 +42,9 @@ std::optional<int> holder_of(const Paths& paths);
 /// While it lives, this process holds the folder. It removes its files at the end.
 class Folder {
  public:
-  /// Paths::run() is then empty. Conflict: another `fettle up` holds the folder.
-  static Result<std::unique_ptr<Folder>> take(const Paths& paths);
+  /// Sets `paths` to the folder that can be written. Paths::run() is then empty. Conflict: another
+  /// `fettle up` holds the folder.
+  static Result<std::unique_ptr<Folder>> take(Paths& paths);
 
   explicit Folder(Paths paths) : paths_(std::move(paths)) {}
   ~Folder();
@@ -53,6 +59,8 @@ class Folder {
   void record_end(const std::string& why) const;
   /// The previous holder ended without an order to, and did not remove its files.
   [[nodiscard]] bool was_abandoned() const { return was_abandoned_; }
+  /// A sentence on why it is in memory. Empty: it is on the disk.
+  [[nodiscard]] const std::string& about_disk() const { return about_disk_; }
 
  private:
   Status lock();
@@ -60,6 +68,7 @@ class Folder {
   [[nodiscard]] Status make_inner_folders() const;
 
   bool was_abandoned_ = false;
+  std::string about_disk_;
   Paths paths_;
   io::Descriptor folder_;
   io::Descriptor lock_;

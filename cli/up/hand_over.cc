@@ -62,7 +62,8 @@ Status remove_installation(const Paths& paths) {
   for (const InstalledEngine& engine : installed_engines()) {
     if (engine.paths.name == paths.name) FETTLE_CHECK(uninstall(engine));
   }
-  if (const auto folder = Folder::take(paths)) (*folder)->record_end(kTakenOver);
+  Paths taken = paths;
+  if (const auto folder = Folder::take(taken)) (*folder)->record_end(kTakenOver);
   return {};
 }
 

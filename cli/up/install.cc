@@ -141,7 +141,8 @@ Status report_start(const Settings& settings, const std::string& unit) {
                   "--user-unit " +
                       unit);
     }
-    if (print_state(settings.paths)) return {};
+    // The new start may have moved the folder between memory and disk.
+    if (print_state(paths_of_name(settings.paths.name).value_or(settings.paths))) return {};
   }
   std::puts("The engine is still starting.");
   return {};
@@ -354,8 +355,8 @@ std::vector<InstalledEngine> installed_engines() {
     if (!paths) continue;
     const std::string unit = io::read_file(unit_file(name), spec::kFileBytesMax).value_or("");
     if (!unit.empty() && !unit.starts_with(kUnitHeading)) continue;
-    if (const std::string home = state_home_in(unit); !home.empty())
-      paths->folder = std::filesystem::path(home) / "fettle" / name;
+    if (const std::string home = state_home_in(unit); !home.empty() && home != state_home())
+      paths = Paths{std::filesystem::path(home) / "fettle" / name, name};
     InstalledEngine engine{.paths = *paths, .outlasts_program = outlasts_program(unit)};
     const auto stored = read_installation(*paths);
     if (stored && !stored->options.after_dashes.empty()) engine.plain = plain_engine_of(*stored);
@@ -373,6 +374,7 @@ Status uninstall(const InstalledEngine& engine) {
   if (!stopped && holder_of(engine.paths)) return std::unexpected(stopped.error());
   std::vector files{file.parent_path() / "default.target.wants" / unit, file};
   files.emplace_back(engine.paths.stopped());
+  files.emplace_back(Paths{engine.paths.home(), engine.paths.name}.stopped());
   if (engine.plain) files.emplace_back(engine.paths.installation());
   for (const std::filesystem::path& one : files) {
     std::error_code failed;

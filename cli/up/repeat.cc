@@ -73,7 +73,7 @@ class TrialProgress {
 }  // namespace
 
 Result<io::Descriptor> lock_installation(const Paths& paths) {
-  if (!is_private(paths.folder)) return io::Descriptor();
+  if (!is_private(paths.home())) return io::Descriptor();
   io::Descriptor lock(
       open(paths.installation_lock().c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kPrivateFile));
   if (lock.get() < 0) return io::system_error(paths.installation_lock());

@@ -58,6 +58,10 @@ class Session {
                    "loss of power. More: " +
                        settings_.cli_in_alerts() + " slo"});
     }
+    // Otherwise fettled alerts, since its data directory is on that disk.
+    if (const Paths& paths = settings_.paths;
+        !paths.displaced.empty() && !paths.has_data_at_home() && !shared_.watched)
+      alerts_.add({OwnAlert::About::Notice, "disk", settings_.warnings["disk"]});
     if (settings_.command.empty()) {
       waiting_ = named_servers(settings_.urls);
       ask();
@@ -356,9 +360,22 @@ class Session {
     if (member_.serves()) print_coverage();
   }
 
+  /// fettled cannot make its socket there, so it cannot start again or alert.
+  void check_disk() {
+    if (access(settings_.paths.run().c_str(), W_OK) == 0 || errno != EROFS ||
+        std::exchange(is_read_only_, true))
+      return;
+    const std::string text = "The disk of " + printable(settings_.paths.folder) +
+                             " has turned read-only. Requests are served, but nothing is repaired. "
+                             "Start `fettle up` again, which then runs from memory.";
+    note(text);
+    alerts_.add({OwnAlert::About::Outage, "unwatched", text});
+  }
+
   void check_files() {
     if (place_.folder != nullptr) place_.folder->renew();
     if (!member_.serves() || !is_private(settings_.paths.folder)) return;
+    check_disk();
     check_trial();
     std::error_code failed;
     const bool has_data = std::filesystem::exists(settings_.paths.data() + "/group.db", failed);
@@ -436,6 +453,7 @@ class Session {
   std::string write_error_;
   bool has_verdict_ = false;  // fettled's data has had a healthy one, which no event may repeat
   bool had_data_ = false;
+  bool is_read_only_ = false;
   bool asked_once_ = false;
   bool is_trying_ = false;
   bool is_stopping_ = false;

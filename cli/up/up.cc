@@ -106,6 +106,8 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   if (is_unattended)
     FETTLE_CHECK(read_files_again(options, record.value_or(EngineRecord{}), settings));
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
+  programs.environment.insert(programs.environment.begin(),
+                              "FETTLE_MEMORY_DIR=" + memory_for_data(settings.paths));
   FETTLE_TRY(programs.fettled, find_own_program("fettled"));
   FETTLE_TRY(programs.gateway, find_own_program("fettle-gateway"));
   if (const Status free = check_engine_port(settings); !free) return end_with(free.error());
@@ -177,6 +179,9 @@ Result<int> serve_with(const Options& options, Settings& settings,
   if (!folder && steps_aside && folder.error().code != Code::Conflict)
     step_aside(settings, folder.error().what);
   if (!folder) return std::unexpected(folder.error());
+  settings.warnings["disk"] = (*folder)->about_disk();
+  if (!(*folder)->about_disk().empty())
+    std::fprintf(stderr, "fettle: %s\n", (*folder)->about_disk().c_str());
   if (trial) FETTLE_CHECK(begin_first_start(settings.paths, *trial));
   const Result<int> served = serve_in(**folder, options, is_unattended, settings);
   if (!served) shared.ending = SessionEnd::OwnFault;
