@@ -6,6 +6,8 @@
 
 #include "base/text.h"
 #include "cli/setup/override/container_command.h"
+#include "cli/setup/override/dot_env.h"
+#include "cli/setup/override/launcher.h"
 #include "cli/setup/override/override_plan.h"
 #include "cli/setup/override/relocate.h"
 #include "cli/up/lost_gpu_rule.h"
@@ -26,13 +28,19 @@ OverrideInputs inputs_of(std::vector<ComposeService> services, const std::string
       .call = {.folder = "/ai", .files = {"/ai/compose.yaml"}},
       .project = {"ai", std::move(services)},
       .common = {.receiver = "https://hooks.example/secret", .programs = "1", .written = "first"},
-      .read_file = [script](const ComposeService& /*service*/, const std::string& path) {
-        return path == "/start.sh" ? script : "";
-      }};
+      .read_file = [script](const ComposeService& /*service*/,
+                            const std::string& path) { return path == "/start.sh" ? script : ""; },
+      .has_shell = [](const ComposeService& service) { return service.image != "distroless"; },
+      .folder = "/state/ai"};
 }
 
 OverridePlan plan_of(const ComposeService& service, const std::string& script = "") {
   return plan_override(inputs_of({service}, script));
+}
+
+void set_entrypoint(ComposeService& service, const Words& words) {
+  service.entrypoint = words;
+  service.written_entrypoint = WrittenEntrypoint{words};
 }
 
 TEST(ComposeOverride, OnlyEnginesGetFettle) {
@@ -52,11 +60,15 @@ TEST(ComposeOverride, OnlyEnginesGetFettle) {
 TEST(ComposeOverride, TheFileHasNoSecretAndNoCommand) {
   ComposeService service = ollama();
   service.entrypoint = {"vllm", "serve", "--api-key", "secret"};
+  service.written_entrypoint =
+      WrittenEntrypoint{Words{"vllm", "serve", "--api-key", "${KEY}"}, false};
   service.command = {"some-model"};
   service.labels["fettle.options"] = "--path /a$b";
   const std::string text = plan_of(service).override_text();
   EXPECT_FALSE(text.contains("secret") || text.contains("some-model")) << text;
   EXPECT_PRED_FORMAT2(IsSubstring, "/a$$b", text);
+  EXPECT_PRED_FORMAT2(IsSubstring, R"("fettle", "vllm", "serve", "--api-key", "${KEY}"])", text);
+  EXPECT_EQ(folder_in_override(text), "/state/ai");
   EXPECT_TRUE(is_fettles_override(text));
   EXPECT_FALSE(is_edited_override(text));
   EXPECT_TRUE(is_edited_override(text + "# mine\n"));
@@ -65,13 +77,16 @@ TEST(ComposeOverride, TheFileHasNoSecretAndNoCommand) {
 TEST(ComposeOverride, TheCommandIsWhatDockerWouldRun) {
   ComposeService service = ollama();
   const ContainerSettings of_image = plan_of(service).engines.at(0).settings;
-  EXPECT_EQ(of_image.command_for({}), (Words{"/bin/ollama", "serve"}));
-  EXPECT_EQ(of_image.command_for({"list"}), (Words{"/bin/ollama", "list"}));
-  service.entrypoint = {"ollama", "start"};
-  EXPECT_EQ(plan_of(service).engines.at(0).settings.command_for({}), *service.entrypoint);
-  service.entrypoint = Words{""};
+  EXPECT_EQ(of_image.command_for({"/bin/ollama"}), (Words{"/bin/ollama", "serve"}));
+  EXPECT_EQ(of_image.command_for({"/bin/ollama", "list"}), (Words{"/bin/ollama", "list"}));
+  const Words own{"ollama", "start"};
+  set_entrypoint(service, own);
+  EXPECT_EQ(plan_of(service).engines.at(0).settings.command_for(own), own);
+  set_entrypoint(service, {""});
   service.command = {"ollama", "serve"};
-  EXPECT_EQ(plan_of(service).engines.at(0).settings.command_for(service.command), service.command);
+  const WrappedService engine = plan_of(service).engines.at(0);
+  EXPECT_EQ(engine.former.words, Words{});
+  EXPECT_EQ(engine.settings.command_for(service.command), service.command);
 }
 
 TEST(ComposeOverride, AShellOrAClientRunsWithoutFettle) {
@@ -85,7 +100,7 @@ TEST(ComposeOverride, AShellOrAClientRunsWithoutFettle) {
 
 TEST(ComposeOverride, AScriptGetsFettleIfAVariableMovesItsEngine) {
   ComposeService service = ollama();
-  service.entrypoint = {"sh", "/start.sh"};
+  set_entrypoint(service, {"sh", "/start.sh"});
   EXPECT_EQ(plan_of(service, "ollama serve &\nollama pull x\nwait").engines.size(), 1U);
   EXPECT_PRED_FORMAT2(IsSubstring, "sets that itself",
                       joined(plan_of(service, "export OLLAMA_HOST=:1\nollama serve").left_out));
@@ -122,6 +137,67 @@ TEST(ComposeOverride, AnEngineThatIsLeftOutComesWithAdvice) {
   odd.stop_signal = "SIGUSR1";
   EXPECT_PRED_FORMAT2(IsSubstring, "docker compose pull ollama", joined(plan_of(absent).left_out));
   EXPECT_PRED_FORMAT2(IsSubstring, "stop_signal", joined(plan_of(odd).left_out));
+  ComposeService unread = ollama();
+  unread.entrypoint = {"ollama", "serve"};
+  EXPECT_PRED_FORMAT2(IsSubstring, "--no-interpolate", joined(plan_of(unread).left_out));
+}
+
+TEST(ComposeOverride, AScriptThatOnlyChoosesTheProgramIsToBeLeftOut) {
+  const ComposeService full{.name = "llama",
+                            .image = "llama.cpp:full",
+                            .command = {"--server", "-m", "a.gguf", "--port", "80"},
+                            .pulled = ComposeImage{{"/app/tools.sh"}}};
+  OverrideInputs inputs = inputs_of({full});
+  inputs.read_file = [](const ComposeService& /*service*/, const std::string& path) {
+    return path == "/app/tools.sh" ? "shift\nexec ./llama-server \"$@\"" : "";
+  };
+  // Without the image's own variable, only running the program would tell its port.
+  inputs.project.services[0].environment["LLAMA_ARG_PORT"] = "80";
+  EXPECT_PRED_FORMAT2(IsSubstring, "`entrypoint: /app/llama-server`",
+                      joined(plan_override(inputs).left_out));
+}
+
+TEST(ComposeOverride, AWorkerIsLeftOut) {
+  ComposeService worker = ollama();
+  set_entrypoint(worker, {"vllm", "serve", "m", "--nnodes", "2", "--node-rank", "1", "--headless"});
+  const OverridePlan plan = plan_of(worker);
+  EXPECT_TRUE(plan.engines.empty());
+  EXPECT_EQ(plan.left_out.size(), 1U);
+}
+
+TEST(ComposeOverride, AReceiverThatTheContainerCannotReachIsRefused) {
+  OverrideInputs inputs = inputs_of({ollama()});
+  EXPECT_EQ(plan_override(inputs).refusal, "");
+  for (const char* url : {"http://localhost/x", "http://127.0.0.2:9/", "https://[::1]/"}) {
+    inputs.common.receiver = url;
+    EXPECT_NE(plan_override(inputs).refusal, "") << url;
+  }
+  inputs.project.services[0].network_mode = "host";
+  EXPECT_EQ(plan_override(inputs).refusal, "");
+}
+
+TEST(ComposeOverride, OnlyAnImageWithoutAShellNeedsTheCopyToStart) {
+  ComposeService service = ollama();
+  EXPECT_EQ(plan_of(service).engines.at(0).launcher().front(), "/bin/sh");
+  service.image = "distroless";
+  const WrappedService engine = plan_of(service).engines.at(0);
+  EXPECT_EQ(engine.launcher().front(), kBinaryInContainer);
+  EXPECT_EQ(engine.settings.program(), kBinaryInContainer);
+}
+
+TEST(ComposeOverride, DotEnvGetsTheOverrideAndLosesNothing) {
+  for (const DotEnv& owners : std::vector<DotEnv>{std::nullopt, "", "A=1", "A=1\r\n", "A=1\n\n"}) {
+    const std::string text = with_override_in_dot_env(owners, {"a.yml", "b.yml"}, "f.yml");
+    EXPECT_TRUE(text.starts_with(owners.value_or("#")));
+    EXPECT_TRUE(text.ends_with("\nCOMPOSE_FILE=\"${COMPOSE_FILE:-a.yml:b.yml}:f.yml\"\n")) << text;
+    EXPECT_EQ(with_override_in_dot_env(text, {"a.yml", "b.yml"}, "f.yml"), text);
+    EXPECT_EQ(files_in_dot_env(text), Words{});
+    EXPECT_EQ(without_override_in_dot_env(text), owners);
+  }
+  const std::string later = with_override_in_dot_env("COMPOSE_FILE=x:y", {"x"}, "f") + "B=2\n";
+  EXPECT_EQ(without_override_in_dot_env(later), "COMPOSE_FILE=x:y\nB=2\n");
+  EXPECT_EQ(files_in_dot_env(later), (Words{"x", "y"}));
+  EXPECT_FALSE(can_list_in_dot_env(std::nullopt, {"a:b.yml"}));
 }
 
 TEST(ComposeOverride, ASecondSetupChangesTheFileOnlyForNews) {
@@ -148,6 +224,18 @@ TEST(ComposeOverride, OnlyAChangeOfWhatWasCopiedIsTold) {
   EXPECT_EQ(changes_since_setup(service, copied),
             (Words{"ollama: its entrypoint has changed since setup copied it.",
                    "ollama: its restart policy has changed since setup copied it."}));
+  EXPECT_TRUE(hides_other_command(service, copied));
+}
+
+TEST(ComposeOverride, AVariableInAnEntrypointMayChange) {
+  ComposeService service = ollama();
+  service.entrypoint = {"ollama", "serve"};
+  service.written_entrypoint = WrittenEntrypoint{Words{"ollama ${VERB}"}, true};
+  const ContainerSettings copied = plan_of(service).engines.at(0).settings;
+  service.entrypoint = {"ollama", "start"};
+  EXPECT_FALSE(hides_other_command(service, copied));
+  service.written_entrypoint->words = {"ollama start"};
+  EXPECT_TRUE(hides_other_command(service, copied));
 }
 
 TEST(ComposeOverride, TheOverrideTakesOnlyAFreePlace) {
@@ -159,6 +247,8 @@ TEST(ComposeOverride, TheOverrideTakesOnlyAFreePlace) {
   EXPECT_EQ(
       call.typed(true),
       "docker compose -f docker-compose.yml -f docker-compose.override.yml -f compose.fettle.yaml");
+  call.listed_override = call.override_file();
+  EXPECT_EQ(call.typed(true), "docker compose");
   call = {.folder = "/ai", .files = {"/ai/gpu.yaml"}, .names_files = true, .project = "x"};
   EXPECT_EQ(call.typed(true), "docker compose -p x -f gpu.yaml -f compose.fettle.yaml");
 }
@@ -176,6 +266,11 @@ TEST(ComposeOverride, ComposesOutputIsRead) {
   EXPECT_EQ(service.grace_ms, 90500);
   EXPECT_TRUE(service.restarts);
   EXPECT_FALSE(compose_project_in("services:\n  llm: {}\n"));
+  const auto written = written_entrypoints_in(
+      R"({"services": {"a": {"entrypoint": "x ${Y}"}, "b": {"entrypoint": ["$$"]}, "c": {}}})");
+  ASSERT_EQ(written.size(), 2U);
+  EXPECT_EQ(entrypoint_yaml({"sh", "a $b"}, written.at("a")), R"("sh 'a $$b' x ${Y}")");
+  EXPECT_EQ(entrypoint_yaml({"sh", "a\n$b"}, written.at("b")), R"(["sh", "a\n$$b", "$$"])");
 }
 
 TEST(ComposeOverride, ACommandInTheProjectFindsItsEngine) {

@@ -6,12 +6,16 @@
 namespace fettle::cli::setup {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ComposeCall, folder, files, names_files, project,
-                                                env_files, profiles)
+                                                env_files, profiles, listed_override)
 
 std::string ComposeCall::override_file() const {
   if (names_files || files.size() != 1) return folder + "/" + kNamedOverride;
   std::filesystem::path base = files.front();
   return base.replace_extension(".override" + base.extension().string());
+}
+
+std::string ComposeCall::shortened(const std::string& path) const {
+  return path.substr(path.starts_with(folder + "/") ? folder.size() + 1 : 0);
 }
 
 Words ComposeCall::arguments() const {
@@ -25,14 +29,13 @@ Words ComposeCall::arguments() const {
 std::string ComposeCall::typed(bool with_override) const {
   std::string text = "docker compose";
   const auto add = [&](const std::string& option, const std::string& value) {
-    const bool is_inside = value.starts_with(folder + "/");
-    text += " " + option + " " + shell_word(value.substr(is_inside ? folder.size() + 1 : 0));
+    text += " " + option + " " + shell_word(shortened(value));
   };
   if (!project.empty()) add("-p", project);
   for (const std::string& file : env_files) add("--env-file", file);
   for (const std::string& profile : profiles) add("--profile", profile);
   const bool names_override = with_override && override_file().ends_with(kNamedOverride);
-  if (!names_files && !names_override) return text;
+  if (!listed_override.empty() || (!names_files && !names_override)) return text;
   if (std::filesystem::path(files.front()).parent_path() != folder) add("--project-directory", ".");
   for (const std::string& file : files) add("-f", file);
   if (names_override) add("-f", override_file());

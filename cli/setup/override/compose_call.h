@@ -9,9 +9,6 @@
 
 namespace fettle::cli::setup {
 
-/// Fettle's own folder in a project. Only its owner may enter it, and git ignores it.
-inline constexpr const char* kProjectFolder = ".fettle";
-inline constexpr const char* kCopyInProject = ".fettle/copy";
 inline constexpr const char* kNamedOverride = "compose.fettle.yaml";
 
 /// All paths are absolute. It is stored, so fields are only added.
@@ -21,9 +18,14 @@ struct ComposeCall {
   bool names_files = false;   // by -f or COMPOSE_FILE; else Compose finds them in `folder`
   std::string project;        // of -p; empty: Compose's default
   Words env_files, profiles;  // of --env-file and --profile
+  /// The override's path for COMPOSE_FILE in .env. Empty: Compose finds the override by itself, or
+  /// the owner names the files in each command.
+  std::string listed_override;
 
   /// The override that Compose loads by itself, if that place is free, or else kNamedOverride.
   [[nodiscard]] std::string override_file() const;
+  /// Relative to `folder`, if it lies in there.
+  [[nodiscard]] std::string shortened(const std::string& path) const;
   /// For `docker`: the options that load exactly `files`, from any folder.
   [[nodiscard]] Words arguments() const;
   /// `docker compose …` as the owner types it in `folder`.

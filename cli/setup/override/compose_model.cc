@@ -109,6 +109,20 @@ Result<ComposeProject> compose_project_in(const std::string& output) try {
                                  std::to_string(error.id) + "). Setup needs Compose 2 or newer.");
 }
 
+std::map<std::string, WrittenEntrypoint> written_entrypoints_in(const std::string& output) try {
+  using compose_json::at;
+  const nlohmann::json document = compose_json::document_in(output);
+  std::map<std::string, WrittenEntrypoint> all;
+  for (const auto& [name, service] : at<nlohmann::json::object_t>(document, "/services")) {
+    const auto value = at<nlohmann::json>(service, "/entrypoint");
+    if (value.is_string()) all[name] = {Words{value.get<std::string>()}, true};
+    if (value.is_array()) all[name] = {value.get<Words>(), false};
+  }
+  return all;
+} catch (const nlohmann::json::exception&) {
+  return {};
+}
+
 Result<ComposeImage> compose_image_in(const std::string& output) try {
   using compose_json::at;
   const nlohmann::json document = compose_json::document_in(output);

@@ -16,6 +16,12 @@ struct ComposeImage {
   std::string folder;
 };
 
+/// A service's own `entrypoint` as its file has it, with variables such as `${KEY}`.
+struct WrittenEntrypoint {
+  Words words;
+  bool is_one_text = false;  // which Compose splits after it has filled in the variables
+};
+
 struct ComposeService {
   std::string name;
   std::string image;                // also of a service that is built
@@ -35,6 +41,12 @@ struct ComposeService {
   std::int64_t grace_ms = kDefaultGraceMs;
 
   std::optional<ComposeImage> pulled;  // absent: this host does not have the image
+  std::optional<WrittenEntrypoint> written_entrypoint;  // absent: it has none, or it is unknown
+
+  /// Also false for an `entrypoint` that only turns off the image's.
+  [[nodiscard]] bool has_own_entrypoint() const {
+    return entrypoint && !entrypoint->empty() && *entrypoint != Words{""};
+  }
 };
 
 struct ComposeProject {
@@ -44,6 +56,8 @@ struct ComposeProject {
 
 /// `output` may have warnings before its JSON.
 Result<ComposeProject> compose_project_in(const std::string& output);
+/// By service. `output` is that of `config --no-interpolate`. Empty also if it cannot be read.
+std::map<std::string, WrittenEntrypoint> written_entrypoints_in(const std::string& output);
 /// `output` is an image's `Config`.
 Result<ComposeImage> compose_image_in(const std::string& output);
 

@@ -57,6 +57,19 @@ void pass_arguments(ContainerEngine& engine, const Words& arguments) {
   engine.passed = arguments.size();
 }
 
+std::string advice_for_script(const ContainerEngine& engine) {
+  if (engine.start.size() != 2 || engine.start.back() != "$@") {
+    return "Write the engine's command as the service's `command:`, without a shell. A script can "
+           "remain the entrypoint, if it ends with: exec \"$@\"";
+  }
+  // The script only chooses the program, as tools.sh does in the image llama.cpp:full.
+  std::string program = engine.start.front();
+  if (program.starts_with("./") && engine.script.starts_with('/'))
+    program.replace(0, 1, engine.script.substr(0, engine.script.rfind('/')));
+  return "Write `entrypoint: " + printable(program) +
+         "`, and leave only the engine's own arguments in `command:`.";
+}
+
 }  // namespace
 
 std::optional<ContainerEngine> engine_in(const Words& command, const InPlaceHost& host) {
@@ -101,10 +114,8 @@ Result<InPlace> plan_in_container(const InPlaceWish& wish, const InPlaceHost& ho
                                                 plan.command.begin(), plan.command.end());
   if (in_script != engine->start.end() - passed ||
       (moved != plan.command.end() && !engine->passed)) {
-    return fail(Code::Invalid,
-                "Fettle moves the engine by its arguments, but those are inside " + script +
-                    ". Write the engine's command as the service's `command:`, without a shell. A "
-                    "script can remain the entrypoint, if it ends with: exec \"$@\"");
+    return fail(Code::Invalid, "Fettle moves the engine by its arguments, but those are inside " +
+                                   script + ". " + advice_for_script(*engine));
   }
   Words command(wish.command.begin(), wish.command.end() - passed);
   command.insert(command.end(), moved, plan.command.end());

@@ -7,13 +7,11 @@ namespace fettle::cli::setup {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ContainerSettings, project, service, name,
                                                 entrypoint, command, receiver, receiver_kind, host,
                                                 cli, restarts, grace_ms, programs, written,
-                                                is_optional)
+                                                is_optional, has_shell)
 
-Words ContainerSettings::command_for(const Words& arguments) const {
-  const Words& rest = arguments.empty() ? command : arguments;
-  Words all = entrypoint;
-  all.insert(all.end(), rest.begin(), rest.end());
-  return all;
+Words ContainerSettings::command_for(Words words) const {
+  if (words == entrypoint) words.insert(words.end(), command.begin(), command.end());
+  return words;
 }
 
 std::string settings_file_of(const std::string& name) { return "services/" + name + ".json"; }

@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "cli/commands/service.h"
 #include "cli/setup/listeners.h"
+#include "cli/setup/override/launcher.h"
+#include "cli/setup/override/project_files.h"
 #include "cli/setup/override/project_folder.h"
 #include "io/loop/files.h"
 
@@ -71,7 +73,7 @@ Words owners_files(const fs::path& folder, const Words& names) {
     const fs::path given = folder / name;
     const fs::path file = fs::weakly_canonical(given.parent_path(), ignored) / given.filename();
     const auto text = io::read_file(file, kScriptBytesMax);
-    if (text ? !is_fettles_override(*text) : file.filename() != kNamedOverride)
+    if (text ? !is_fettles_override(*text) : !file.string().ends_with(kNamedOverride))
       files.push_back(file);
   }
   return files;
@@ -89,22 +91,14 @@ Words usual_files(const fs::path& folder) {
   return files;
 }
 
-Words files_in_dot_env(const fs::path& folder) {
-  const std::string key = "COMPOSE_FILE=";
-  for (const std::string& line :
-       split(io::read_file(folder / ".env", kScriptBytesMax).value_or(""), "\r\n")) {
-    if (line.starts_with(key)) return split(line.substr(key.size()), ":\"'");
-  }
-  return {};
-}
-
 /// Takes the files from the first of these that has some: the containers, .env, an earlier setup.
 Status find_files(ComposeCall& call) {
-  const auto own = ProjectFolder::open(call.folder);
+  const auto own = ProjectFolder::open_either(call.folder);
   const auto earlier = own ? own->call() : std::nullopt;
   if (earlier) call = *earlier;
   const Words usual = usual_files(call.folder);
-  const Words of_dot_env = owners_files(call.folder, files_in_dot_env(call.folder));
+  const DotEnv dot_env = read_dot_env(call.folder).value_or(DotEnv{});
+  const Words of_dot_env = owners_files(call.folder, files_in_dot_env(dot_env));
   if (!earlier && of_dot_env.empty() && io::glob("*compose*.y*ml").empty()) return {};
   const auto label = newest_label(call.folder, "project.config_files");
   if (!label && !usual.empty()) return std::unexpected(label.error());
@@ -116,6 +110,34 @@ Status find_files(ComposeCall& call) {
   call.files = files.empty() ? usual : files;
   call.names_files = call.names_files || call.files != usual || !of_dot_env.empty();
   return {};
+}
+
+/// For ComposeCall::listed_override. Only where a plain `docker compose` loads the call's files,
+/// since COMPOSE_FILE changes what that command means.
+std::string override_for_dot_env(const ComposeCall& call) {
+  const auto dot_env = read_dot_env(call.folder);
+  if (!dot_env || !call.env_files.empty() || !call.override_file().ends_with(kNamedOverride))
+    return "";
+  const Words listed = files_in_dot_env(*dot_env);
+  if (listed.empty() ? call.names_files : owners_files(call.folder, listed) != call.files)
+    return "";
+  if (lists_named_override(*dot_env)) return call.override_file();
+  const std::string file = override_to_list(call.folder);
+  Words names{call.shortened(file)};
+  for (const std::string& one : call.files) names.push_back(call.shortened(one));
+  return can_list_in_dot_env(*dot_env, names) ? file : "";
+}
+
+/// `command`: the call of Compose. `options`: more for `config`.
+Result<std::string> configuration(Words command, const Words& options = {}) {
+  command.insert(command.end(), {"--profile", "*", "config", "--format", "json"});
+  command.insert(command.end(), options.begin(), options.end());
+  auto checked = docker(command);
+  if (checked) return checked;
+  // Profiles may exclude each other, such as two that share a `container_name`.
+  command.emplace_back("--no-consistency");
+  auto unchecked = docker(command);
+  return unchecked ? unchecked : checked;
 }
 
 Status find_name_and_env_files(ComposeCall& call) {
@@ -148,53 +170,61 @@ Result<std::optional<ComposeCall>> find_compose_call(const Words& named_files) {
   }
   if (call.files.empty()) return std::nullopt;
   FETTLE_CHECK(docker_cli::find_name_and_env_files(call));
+  call.listed_override = named.empty() ? docker_cli::override_for_dot_env(call) : "";
   return call;
 }
 
 Result<ComposeProject> resolve_project(const ComposeCall& call) {
-  Words arguments = call.arguments();
-  arguments.insert(arguments.end(), {"--profile", "*", "config", "--format", "json"});
-  const auto checked = docker_cli::docker(arguments);
-  if (checked) return compose_project_in(*checked);
-  // Profiles may exclude each other, such as two that share a `container_name`.
-  arguments.emplace_back("--no-consistency");
-  const auto unchecked = docker_cli::docker(arguments);
-  return unchecked ? compose_project_in(*unchecked) : std::unexpected(checked.error());
+  FETTLE_TRY(const std::string output, docker_cli::configuration(call.arguments()));
+  return compose_project_in(output);
 }
 
 Result<ComposeProject> inspect_project(ComposeCall& call) {
   FETTLE_TRY(ComposeProject project, resolve_project(call));
   FETTLE_TRY(const Words created, docker_cli::labels_in(call.folder, "service"));
   if (!created.empty()) call.profiles.clear();
-  for (ComposeService& service : project.services) {
+  for (const ComposeService& service : project.services) {
     if (has(created, service.name) && !service.profiles.empty() &&
         std::ranges::find_first_of(service.profiles, call.profiles) == service.profiles.end())
       call.profiles.push_back(service.profiles.front());
-    FETTLE_CHECK(inspect_image(service));
   }
+  FETTLE_CHECK(inspect_services(call, project.services));
   return project;
 }
 
-Status inspect_image(ComposeService& service) {
-  const auto config =
-      docker_cli::docker({"image", "inspect", "--format", "{{json .Config}}", "--", service.image});
-  if (!config) return {};
-  FETTLE_TRY(service.pulled, compose_image_in(*config));
+Status inspect_services(const ComposeCall& call, std::vector<ComposeService>& services) {
+  std::map<std::string, WrittenEntrypoint> written;
+  if (std::ranges::any_of(services, &ComposeService::has_own_entrypoint)) {
+    written = written_entrypoints_in(
+        docker_cli::configuration(call.arguments(), {"--no-interpolate"}).value_or(""));
+  }
+  std::map<std::string, std::optional<ComposeImage>> images;
+  for (ComposeService& service : services) {
+    if (written.contains(service.name)) service.written_entrypoint = written.at(service.name);
+    if (images.try_emplace(service.image).second) {
+      const auto config = docker_cli::docker(
+          {"image", "inspect", "--format", "{{json .Config}}", "--", service.image});
+      if (config) {
+        FETTLE_TRY(images[service.image], compose_image_in(*config));
+      }
+    }
+    service.pulled = images[service.image];
+  }
   return {};
 }
 
-Result<Words> containers_of(const ContainerSettings& engine, bool also_stopped) {
+Result<Words> containers_of(const ContainerSettings& engine, bool also_stopped,
+                            const std::string& with_label) {
   const std::string label = std::string("--filter=label=") + docker_cli::kLabel;
-  FETTLE_TRY(
-      const std::string lines,
-      docker_cli::docker({"ps", also_stopped ? "--all" : "--filter=status=running", "--format",
-                          "={{.Names}}", std::string("--filter=label=") + kCopiedLabel,
-                          label + "oneoff=False", label + "project=" + engine.project,
-                          label + "service=" + engine.service}));
+  FETTLE_TRY(const std::string lines,
+             docker_cli::docker({"ps", also_stopped ? "--all" : "--filter=status=running",
+                                 "--format", "={{.Names}}", "--filter=label=" + with_label,
+                                 label + "oneoff=False", label + "project=" + engine.project,
+                                 label + "service=" + engine.service}));
   return docker_cli::values_in(lines);
 }
 
-std::string read_in_service(const ComposeService& service, const std::string& path) {
+std::string ImageFiles::read(const ComposeService& service, const std::string& path) {
   namespace fs = std::filesystem;
   const std::string folder =
       service.folder.empty() && service.pulled ? service.pulled->folder : service.folder;
@@ -209,10 +239,20 @@ std::string read_in_service(const ComposeService& service, const std::string& pa
   const bool may_be_engine = names_engine(service.image + " " + service.name) ||
                              !service.build_context.empty() || path.ends_with(".sh");
   if (!service.pulled || !may_be_engine) return "";
-  return docker_cli::docker({"run", "--rm", "--network", "none", "--entrypoint", "head", "--",
-                             service.image, "-c", std::to_string(docker_cli::kScriptBytesMax),
-                             file})
+  return run_in(service.image, "head", {"-c", std::to_string(docker_cli::kScriptBytesMax), file})
       .value_or("");
+}
+
+bool ImageFiles::has_shell(const ComposeService& service) {
+  return run_in(service.image, kShellInImage, {"-c", ":"}).has_value();
+}
+
+Result<std::string> ImageFiles::run_in(const std::string& image, const std::string& program,
+                                       const Words& arguments) {
+  Words run{"run", "--rm", "--network", "none", "--entrypoint", program, "--", image};
+  run.insert(run.end(), arguments.begin(), arguments.end());
+  if (!outputs_.contains(run)) outputs_.emplace(run, docker_cli::docker(run));
+  return outputs_.at(run);
 }
 
 Status try_in_image(const OverrideInputs& inputs, const WrappedService& engine) {
@@ -221,19 +261,21 @@ Status try_in_image(const OverrideInputs& inputs, const WrappedService& engine) 
   FETTLE_CHECK(
       docker_cli::docker({"volume", "create", "--label", label + "project=" + inputs.project.name,
                           "--label", label + "volume=" + engine.volume(), volume}));
-  Words run{"run", "--rm", "--network", "none", "--user", "0", "--entrypoint", kProgramInContainer};
-  run.insert(run.end(),
-             {"--volume", inputs.call.folder + "/" + kCopyInProject + ":" + kCopyMount + ":ro,z",
-              "--volume", volume + ":" + kHistoryMount, "--", engine.image});
-  const Words entrypoint = engine.entrypoint();
-  run.insert(run.end(), entrypoint.begin() + 1, entrypoint.end() - 1);
+  Words run{"run", "--rm", "--network", "none", "--user", "0"};
+  for (const std::string& variable : engine.preloads) run.insert(run.end(), {"--env", variable});
+  run.insert(run.end(), {"--entrypoint", engine.settings.program(), "--volume",
+                         inputs.folder + "/copy:" + kCopyMount + ":ro,z", "--volume",
+                         volume + ":" + kHistoryMount, "--", engine.image});
+  const Words arguments = engine.arguments();
+  run.insert(run.end(), arguments.begin(), arguments.end());
   run.emplace_back("--prepare-volume");
   const auto ran = docker_cli::docker(run);
   if (ran) return {};
   return fail(Code::Invalid,
               "Fettle does not run in the image of " + engine.settings.service +
                   ", so no override was written. Docker must run on this host, the image must be "
-                  "for its processor, and the project's folder must allow programs. " +
+                  "for its processor, and Docker must be able to run programs from " +
+                  printable(inputs.folder) + "; XDG_STATE_HOME chooses another folder. " +
                   ran.error().what);
 }
 

@@ -16,15 +16,26 @@ Result<ComposeProject> resolve_project(const ComposeCall& call);
 /// With the images. It also adds to `call` the profiles of which containers exist.
 Result<ComposeProject> inspect_project(ComposeCall& call);
 
-/// Sets `service.pulled`, if this host has the image.
-Status inspect_image(ComposeService& service);
+/// Sets `written_entrypoint`, and `pulled` where this host has the image. It asks once for each.
+Status inspect_services(const ComposeCall& call, std::vector<ComposeService>& services);
 
-/// The names of the service's containers that were created with the override.
-Result<Words> containers_of(const ContainerSettings& engine, bool also_stopped);
+/// The names of the service's containers that were created with an override which had this label.
+Result<Words> containers_of(const ContainerSettings& engine, bool also_stopped,
+                            const std::string& with_label = kCopiedLabel);
 
-/// For OverrideInputs::read_file. A file of the image is read only if the service's names suggest
-/// an engine, since that takes a container.
-std::string read_in_service(const ComposeService& service, const std::string& path);
+/// For OverrideInputs. A question about an image takes a container, so each is asked only once.
+class ImageFiles {
+ public:
+  /// A file of the image is read only if the service's names suggest an engine.
+  std::string read(const ComposeService& service, const std::string& path);
+  bool has_shell(const ComposeService& service);
+
+ private:
+  Result<std::string> run_in(const std::string& image, const std::string& program,
+                             const Words& arguments);
+
+  std::map<Words, Result<std::string>> outputs_;
+};
 
 /// Runs the copy once in the engine's image, which also opens the volume to the container's user.
 Status try_in_image(const OverrideInputs& inputs, const WrappedService& engine);

@@ -1,12 +1,17 @@
 #include "cli/setup/override/override_plan.h"
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cli/setup/listeners.h"
 #include "cli/setup/override/container_command.h"
+#include "cli/setup/override/launcher.h"
+#include "core/model/ip_range.h"
+#include "core/model/urls.h"
+#include "spec/addresses.h"
 
 namespace fettle::cli::setup {
 namespace overriding {
@@ -16,18 +21,13 @@ constexpr std::string_view kHeading = "# Written by `fettle setup --in-place`. C
 constexpr const char* kExplanation =
     "# Fettle is the entrypoint of these services, and runs their former one. Do not edit this\n"
     "# file. Run setup again after you change an `entrypoint` or an image. To undo it, run\n"
-    "# `fettle uninstall` in this folder, or delete this file. Then run `docker compose up -d`.\n";
+    "# `fettle uninstall` in the project's folder, and then `docker compose up -d`.\n";
 
 std::string with_heading(const std::string& body) {
   return std::string(kHeading) + std::to_string(stable_hash(body)) + "\n" + body;
 }
 
-/// Compose would take a `$` for a variable.
-std::string compose_scalar(const std::string& text) {
-  std::string escaped;
-  for (const char c : text) escaped.append(c == '$' ? 2 : 1, c);
-  return scalar(escaped);
-}
+std::string compose_scalar(const std::string& text) { return scalar(with_double_dollars(text)); }
 
 std::string label_of(const ComposeService& service, const std::string& name) {
   return service.labels.contains(name) ? service.labels.at(name) : "";
@@ -85,6 +85,10 @@ std::string obstacle_of(const ComposeService& service, const Words& command,
   if (label_of(service, "fettle.options").contains("--receiver"))
     return "Its label fettle.options would put a secret into the override. Pass --receiver to "
            "setup.";
+  if (service.has_own_entrypoint() && !service.written_entrypoint) {
+    return "The override must repeat its `entrypoint`, and `docker compose config "
+           "--no-interpolate` fails. Write `entrypoint: []`, and all words in `command:`.";
+  }
   // Only the running container can tell the address, so any one stands in for it.
   const auto moved = plan_in_container({command, 1, core::Address{"127.0.0.1", 2}}, host);
   return moved ? "" : moved.error().what;
@@ -107,18 +111,54 @@ void add_notes(const ComposeService& service, const WrappedService& engine, Word
   const auto note = [&](const std::string& text) { notes.push_back(service.name + ": " + text); };
   if (service.entrypoint)
     note(
-        "the override hides its own `entrypoint`, of which Fettle runs a copy. After an edit of "
+        "the override repeats its own `entrypoint`, and Compose lets that win. After an edit of "
         "that key, run setup again.");
   if (!service.restarts)
     note(
         "it has no restart policy, so it stays down after a reboot, and cannot get a lost GPU "
         "back. Add `restart: unless-stopped`, and run setup again.");
-  const Words url = split(engine.settings.receiver, "/:@");
-  if (url.empty()) note("nobody gets its alerts. Pass --receiver URL.");
-  if (service.network_mode != "host" && (has(url, "localhost") || has(url, "127.0.0.1")))
-    note(
-        "in its container, the receiver's address is the container itself, so no alert will "
-        "arrive. Pass an address that containers reach.");
+  if (!engine.settings.has_shell)
+    note("its image has no /bin/sh, so its container cannot start without Fettle's copy.");
+  if (engine.settings.receiver.empty()) note("nobody gets its alerts. Pass --receiver URL.");
+}
+
+/// A container that shares the network of the host or of another container also shares its
+/// loopback.
+bool reaches_receiver(const ComposeService& service, const std::string& receiver) {
+  const std::string& mode = service.network_mode;
+  if (mode == "host" || mode.starts_with("service:") || mode.starts_with("container:")) return true;
+  const auto url = core::parts_of_url(receiver);
+  return !url || !(core::is_loopback(lower_case(url->at.host)) || spec::is_wildcard(url->at.host));
+}
+
+WrappedService wrapped_service(const ComposeService& service, const ContainerSettings& settings) {
+  WrappedService engine{.image = service.image,
+                        .options = split(label_of(service, "fettle.options"), " \t\n"),
+                        .settings = settings,
+                        .resolved_former = settings.entrypoint};
+  if (service.has_own_entrypoint() && service.written_entrypoint) {
+    engine.former = *service.written_entrypoint;
+    engine.settings.entrypoint = engine.former.words;
+  } else {
+    for (const std::string& word : settings.entrypoint)
+      engine.former.words.push_back(with_double_dollars(word));
+  }
+  for (const std::string& name : preloading_variables()) {
+    if (service.environment.contains(name))
+      engine.preloads.push_back((name + "=").append(service.environment.at(name)));
+  }
+  return engine;
+}
+
+bool has_other_entrypoint(const ComposeService& service, const ContainerSettings& copied) {
+  if (!service.pulled || with_copies_of(service, copied).entrypoint == copied.entrypoint)
+    return false;
+  return !service.has_own_entrypoint() ||
+         (service.written_entrypoint && service.written_entrypoint->words != copied.entrypoint);
+}
+
+bool has_other_default(const ComposeService& service, const ContainerSettings& copied) {
+  return service.pulled && with_copies_of(service, copied).command != copied.command;
 }
 
 void plan_service(const ComposeService& service, const OverrideInputs& inputs, OverridePlan& plan) {
@@ -129,8 +169,9 @@ void plan_service(const ComposeService& service, const OverrideInputs& inputs, O
   ContainerSettings settings = with_copies_of(service, inputs.common);
   settings.project = inputs.project.name;
   settings.name = up_name_for(service.name, plan);
-  settings.cli = inputs.call.typed(false) + " exec " + service.name + " " + kProgramInContainer;
-  const Words command = settings.command_for(service.command);
+  Words command = settings.entrypoint;
+  command.insert(command.end(), service.command.begin(), service.command.end());
+  command = settings.command_for(command);
   const InPlaceHost host = container_as_host(service, inputs);
   const auto found = engine_in(command, host);
   if (!service.pulled && (found || names_engine(service.image)))
@@ -143,10 +184,10 @@ void plan_service(const ComposeService& service, const OverrideInputs& inputs, O
   }
   if (const std::string why = obstacle_of(service, command, host); !why.empty())
     return leave_out(why);
-  WrappedService engine{.profile = found->profile,
-                        .image = service.image,
-                        .options = split(label_of(service, "fettle.options"), " \t\n"),
-                        .settings = settings};
+  settings.has_shell = inputs.has_shell(service);
+  settings.cli = inputs.call.typed(false) + " exec " + service.name + " " + settings.program();
+  WrappedService engine = wrapped_service(service, settings);
+  engine.profile = found->profile;
   const auto earlier = inputs.earlier.find(settings_file_of(settings.name));
   if (earlier != inputs.earlier.end()) {
     std::ranges::copy(changes_since_setup(service, earlier->second),
@@ -156,6 +197,11 @@ void plan_service(const ComposeService& service, const OverrideInputs& inputs, O
     engine.settings.receiver = inputs.earlier.begin()->second.receiver;
     engine.settings.receiver_kind = inputs.earlier.begin()->second.receiver_kind;
   }
+  if (!reaches_receiver(service, engine.settings.receiver)) {
+    plan.refusal = "Alerts leave from the container of " + service.name +
+                   ", where the receiver's address is that container itself. Pass --receiver with "
+                   "an address that containers reach, such as the host's own.";
+  }
   add_notes(service, engine, plan.notes);
   plan.engines.push_back(std::move(engine));
 }
@@ -163,43 +209,38 @@ void plan_service(const ComposeService& service, const OverrideInputs& inputs, O
 }  // namespace
 }  // namespace overriding
 
-Words WrappedService::entrypoint() const {
-  Words words{kProgramInContainer, "up", "--in-place", "--entrypoint", "--name", settings.name};
+Words WrappedService::arguments() const {
+  Words words{"up", "--in-place", "--entrypoint", "--name", settings.name};
   words.insert(words.end(), options.begin(), options.end());
-  words.emplace_back("--");
   return words;
+}
+
+Words WrappedService::launcher() const {
+  Words up = arguments();
+  up.insert(up.begin(), kBinaryInContainer);
+  up.emplace_back("--");
+  return launcher_of(settings, up);
 }
 
 std::string OverridePlan::override_text() const {
   using overriding::compose_scalar;
   std::string services = "services:\n", volumes = "volumes:\n";
   for (const WrappedService& engine : engines) {
-    Words words = engine.entrypoint();
-    std::ranges::transform(words, words.begin(), compose_scalar);
-    services +=
-        "  " + scalar(engine.settings.service) + ":\n    entrypoint: [" + joined(words) + "]\n";
-    services += std::string("    volumes:\n      - ./") + kCopyInProject + ":" + kCopyMount +
-                ":ro,z\n      - " + engine.volume() + ":" + kHistoryMount + "\n";
-    services += std::string("    labels:\n      ") + kCopiedLabel + ": " +
-                scalar(engine.settings.written) + "\n";
+    services += std::format(
+        "  {}:\n    entrypoint: {}\n    volumes:\n      - {}\n      - {}:{}\n"
+        "    labels:\n      {}: {}\n      {}: {}\n",
+        scalar(engine.settings.service), entrypoint_yaml(engine.launcher(), engine.former),
+        compose_scalar(folder + "/copy:" + kCopyMount + ":ro,z"), engine.volume(), kHistoryMount,
+        kCopiedLabel, scalar(engine.settings.written), kFolderLabel, compose_scalar(folder));
     volumes += "  " + engine.volume() + ": {}\n";
   }
   return overriding::with_heading(overriding::kExplanation + services + volumes);
 }
 
 OverridePlan plan_override(const OverrideInputs& inputs) {
-  OverridePlan plan;
+  OverridePlan plan{.folder = inputs.folder};
   for (const ComposeService& service : inputs.project.services)
     overriding::plan_service(service, inputs, plan);
-  const auto sends_folder = [&](const ComposeService& one) {
-    return (inputs.call.folder + "/").starts_with(one.build_context + "/") &&
-           !one.build_context.empty();
-  };
-  if (std::ranges::any_of(inputs.project.services, sends_folder)) {
-    plan.notes.emplace_back(
-        "This folder is in a build's context. Add the line **/.fettle to .dockerignore, or `COPY "
-        ".` puts the receiver's URL into an image.");
-  }
   return plan;
 }
 
@@ -209,11 +250,16 @@ Words changes_since_setup(const ComposeService& service, const ContainerSettings
   const auto differs = [&](const std::string& what) {
     changes.push_back(service.name + ": " + what + " has changed since setup copied it.");
   };
-  if (service.pulled && now.entrypoint != copied.entrypoint) differs("its entrypoint");
-  if (service.pulled && now.command != copied.command) differs("its image's command");
+  if (overriding::has_other_entrypoint(service, copied)) differs("its entrypoint");
+  if (overriding::has_other_default(service, copied)) differs("its image's command");
   if (now.restarts != copied.restarts) differs("its restart policy");
   if (now.grace_ms != copied.grace_ms) differs("its stop_grace_period");
   return changes;
+}
+
+bool hides_other_command(const ComposeService& service, const ContainerSettings& copied) {
+  return overriding::has_other_entrypoint(service, copied) ||
+         (service.command.empty() && overriding::has_other_default(service, copied));
 }
 
 Result<std::vector<ContainerSettings>> engines_meant(std::vector<ContainerSettings> engines,
@@ -235,6 +281,14 @@ Result<std::vector<ContainerSettings>> engines_meant(std::vector<ContainerSettin
 
 bool is_in_override(const ContainerSettings& engine, const std::string& text) {
   return text.contains(WrappedService{.settings = engine}.volume() + ":" + kHistoryMount);
+}
+
+std::string folder_in_override(const std::string& text) {
+  const std::string key = std::string(kFolderLabel) + ": ";
+  const std::size_t at = text.find(key);
+  if (at == std::string::npos) return "";
+  const Words value = split(text.substr(at + key.size()), "\"\n");
+  return value.empty() ? "" : value.front();
 }
 
 bool is_fettles_override(const std::string& text) { return text.contains(overriding::kHeading); }

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "cli/commands/service.h"
 #include "cli/setup/override/container_settings.h"
+#include "cli/setup/override/launcher.h"
 #include "cli/setup/override/relocate.h"
 #include "cli/setup/tls_client.h"
 #include "io/loop/descriptor.h"
@@ -102,9 +103,7 @@ Status write_into_copy(const std::string& folder, const std::string& path, const
 Status write_programs(const ProgramCopy& copy, const std::string& folder) {
   for (const auto& [path, bytes] : copy.files)
     FETTLE_CHECK(write_into_copy(folder, path, bytes, kEveryoneRuns));
-  const std::string link = folder + "/fettle";
-  if (symlink("bin/fettle", link.c_str()) != 0 && errno != EEXIST) return io::system_error(link);
-  return {};
+  return write_into_copy(folder, "fettle", program_script(), kEveryoneRuns);
 }
 
 }  // namespace fettle::cli::setup

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/commands/commands.h"
 #include "cli/setup/override/docker_cli.h"
+#include "cli/setup/override/project_files.h"
 #include "cli/setup/override/project_folder.h"
 
 namespace fettle::cli::setup {
@@ -17,21 +18,29 @@ namespace {
 
 using ProjectEngines = std::vector<ContainerSettings>;
 
-void tell_changes(const ComposeCall& call, const ProjectEngines& engines) {
+/// True: an engine runs another command than its owner's files name.
+bool tell_changes(const ComposeCall& call, const ProjectEngines& engines) {
   auto project = resolve_project(call);
   if (!project) {
     std::fprintf(stderr, "Fettle cannot check whether the project has changed since setup: %s\n",
                  project.error().what.c_str());
-    return;
+    return false;
   }
-  for (ComposeService& service : project->services) {
-    const auto copied = std::ranges::find(engines, service.name, &ContainerSettings::service);
-    if (copied == engines.end() || !inspect_image(service)) continue;
-    for (const std::string& change : changes_since_setup(service, *copied)) {
+  const auto copy_of = [&](const ComposeService& service) {
+    return std::ranges::find(engines, service.name, &ContainerSettings::service);
+  };
+  std::erase_if(project->services,
+                [&](const ComposeService& one) { return copy_of(one) == engines.end(); });
+  if (!inspect_services(call, project->services)) return false;
+  bool hides_command = false;
+  for (const ComposeService& service : project->services) {
+    hides_command |= hides_other_command(service, *copy_of(service));
+    for (const std::string& change : changes_since_setup(service, *copy_of(service))) {
       std::fprintf(stderr, "%s Fettle still uses the old one. Run: fettle setup --in-place\n",
                    change.c_str());
     }
   }
+  return hides_command;
 }
 
 /// An engine of a profile that has no container is not missing, unless no other is left.
@@ -45,10 +54,11 @@ void drop_unused_profiles(ProjectEngines& engines) {
 
 /// With this process's input and output. `is_only`: Docker takes its place, and so gets its
 /// signals.
-int run_in_container(const std::string& container, const Words& arguments, bool is_only) {
+int run_in_container(const std::string& container, const std::string& program,
+                     const Words& arguments, bool is_only) {
   Words words{"docker", "exec"};
   if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) words.emplace_back("-it");
-  words.insert(words.end(), {container, kProgramInContainer});
+  words.insert(words.end(), {container, program});
   words.insert(words.end(), arguments.begin(), arguments.end());
   std::vector<char*> argv;
   for (std::string& word : words) argv.push_back(word.data());
@@ -65,8 +75,8 @@ int run_in_container(const std::string& container, const Words& arguments, bool 
 
 int run_at_engines(const ComposeCall& call, const ProjectEngines& engines,
                    const ProjectCommand& command) {
-  if (command.reports) tell_changes(call, engines);
-  int worst = 0;
+  const bool hides_command = command.reports && tell_changes(call, engines);
+  int worst = hides_command && has(command.arguments, "--check") ? 1 : 0;
   for (const ContainerSettings& engine : engines) {
     const auto containers = containers_of(engine, false);
     if (!containers) return say(containers.error());
@@ -81,7 +91,8 @@ int run_at_engines(const ComposeCall& call, const ProjectEngines& engines,
     const bool is_only = engines.size() == 1 && containers->size() == 1;
     for (const std::string& container : *containers) {
       if (!is_only) std::fprintf(stderr, "== %s\n", container.c_str());
-      worst = std::max(worst, run_in_container(container, command.arguments, is_only));
+      worst = std::max(worst, run_in_container(container, engine.program(), command.arguments,
+                                               is_only && worst == 0));
     }
   }
   return worst;
@@ -93,22 +104,29 @@ std::function<int()> act_in_project(const ProjectCommand& command) {
   std::error_code ignored;
   const std::string folder = std::filesystem::current_path(ignored);
   const auto overrides = fettles_overrides(folder);
-  if (overrides.empty()) return nullptr;
-  const auto own = ProjectFolder::open(folder);
+  const auto own = ProjectFolder::open_either(folder);
+  std::string text = own ? own->override_text() : "";
+  if (!overrides.empty()) text = overrides.begin()->second;
+  if (text.empty()) return nullptr;
   if (!own && own.error().code != Code::NotFound)
     return [error = own.error()] { return say(error); };
   const auto call = own ? own->call() : std::nullopt;
   if (!call) {
     return [] {
-      return say(
-          {Code::Invalid,
-           "This Compose project has Fettle's override, but has lost its folder .fettle, or was "
-           "moved. Run: fettle setup --in-place --receiver URL"});
+      return say({Code::Invalid,
+                  "This Compose project has Fettle's override, but Fettle's folder for it is lost, "
+                  "or the project was moved. Run: fettle setup --in-place --receiver URL"});
     };
+  }
+  if (!overrides.contains(call->override_file())) {
+    std::fputs(
+        "Fettle's override was removed from this project, so `docker compose up` may remove "
+        "Fettle. Run `fettle setup --in-place`, or else `fettle uninstall`.\n",
+        stderr);
   }
   ProjectEngines all;
   for (const auto& [file, one] : own->settings()) {
-    if (is_in_override(one, overrides.begin()->second)) all.push_back(one);
+    if (is_in_override(one, text)) all.push_back(one);
   }
   if (command.name.empty()) drop_unused_profiles(all);
   const auto engines = engines_meant(all, command.name, command.reports);

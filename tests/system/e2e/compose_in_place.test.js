@@ -3,6 +3,7 @@
 'use strict';
 
 const assert = require('node:assert');
+const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 const { test } = require('node:test');
@@ -19,6 +20,7 @@ const WITHIN_MS = 120000;
 const skip = Docker.skip(__filename) || unavailable('ollama') || unavailable('llamacpp') || nvml.missing();
 const RECEIVER = 'https://172.17.0.1:9099/secret-hook';
 const [OLLAMA, LLAMA] = ['ai-ollama-1', 'ai-llama-1'];
+const OWN = '/srv/sam/.local/state/fettle-compose-ai-*';
 const ODD = 'a $HOME "b"';
 
 const folderOf = (engine) => path.dirname(path.dirname(programOf(engine)));
@@ -33,6 +35,9 @@ COPY start.sh /\nENTRYPOINT ["/start.sh"]\n`,
   'srv/images/llama/start.sh': `#!/bin/sh\nexec ${programOf('llamacpp')} --offline "$@"\n`,
   'srv/models/Modelfile': OllamaServer.modelfile('/models/tiny.gguf'),
   'srv/models/nvml.state': 'uuid=GPU-00000000-1111-2222-3333-444444444444 pci=0000:3b:00\n',
+  // It ends each of Fettle's programs, as a library for another glibc would.
+  'srv/preloaded.c': `#define _GNU_SOURCE\n#include <errno.h>\n#include <string.h>\n#include <unistd.h>
+__attribute__((constructor)) static void load(void) { if (strstr(program_invocation_name, "/.fettle/bin/")) _exit(9); }`,
   'srv/pager.js': `const fs = require('fs');
 require('https').createServer({ key: fs.readFileSync('/srv/key'), cert: fs.readFileSync('/srv/cert') }, (request, response) =>
   request.on('data', (part) => fs.appendFileSync('/srv/alerts', part)).on('end', () => response.end())).listen(9099, '172.17.0.1');`,
@@ -52,6 +57,7 @@ services:
     profiles: [big]
     container_name: ${LLAMA}
     read_only: true
+    environment: {ODD: 'a $$HOME "b"', dotted.name: 1, LD_PRELOAD: /models/preloaded.so}
     cap_drop: [ALL]
     command: -m /models/tiny.gguf -t 1 -c \${CONTEXT} --alias 'first$$name'
     ports: ["127.0.0.1:8081:8080"]
@@ -80,6 +86,7 @@ class Project {
       Docker.furnish(tree);
       addFiles(tree, files());
       writeModel(path.join(tree, 'srv/models/tiny.gguf'));
+      execFileSync('cc', ['-shared', '-fPIC', '-o', 'models/preloaded.so', 'preloaded.c'], { cwd: path.join(tree, 'srv') });
       fs.copyFileSync(deb, path.join(tree, 'srv/fettle.deb'));
       fs.cpSync(nvml.LIBRARY, path.join(tree, 'usr/lib', path.basename(nvml.LIBRARY)), { dereference: true });
     }, Docker.shared);
@@ -143,9 +150,10 @@ async function setsUp(project) {
   await project.up();
   const before = await project.environment();
   await project.sh('git init -q; git add .');
-  assert.match(await project.sh('fettle setup --in-place --dry-run; test ! -e .fettle'), /each engine restarts once/);
+  assert.match(await project.sh('fettle setup --in-place --dry-run; test ! -e ../sam/.local'), /each engine restarts once/);
+  await assert.rejects(project.sh('fettle setup --in-place --receiver http://127.0.0.1:9099/ --yes'), /that container itself/);
   assert.match(await project.sh(`fettle setup --in-place --receiver ${RECEIVER} --yes`), /docker compose --profile big up -d/);
-  assert.strictEqual(await project.sh('git diff; git ls-files --others --exclude-standard'), 'compose.override.yaml\n');
+  assert.strictEqual(await project.sh('git diff; git ls-files --others'), 'compose.override.yaml\n');
   assert.doesNotMatch(await project.sh('docker compose --profile big config'), /secret-hook|docker\.sock/);
   await project.shows('fettle status', /No container of ollama runs with Fettle/);
   await project.up();
@@ -195,7 +203,7 @@ async function followsEdits(project) {
   assert.ok((await project.environment()).includes(`EVEN=${ODD}`));
   await project.shows('fettle --name llama runs', /restart/);
   await project.sh(`printf 'FROM ollama/ollama\\nENTRYPOINT []\\nCMD ["ollama", "serve"]\\n' | docker build -q -t ollama/ollama -`);
-  await project.shows('fettle status', /ollama: its entrypoint has changed since setup copied it/);
+  await assert.rejects(project.sh('fettle status --check'), /ollama: its entrypoint has changed since setup copied it/);
   await project.sh('fettle setup --in-place --yes');
   await project.up();
   assert.doesNotMatch(await project.untilHealthy(), /has changed/);
@@ -226,19 +234,49 @@ async function refreshesCopy(project) {
   await project.sh('fettle setup --in-place; docker compose --profile big up -d');
   assert.strictEqual(await project.ids(), ids, 'a setup that changes nothing recreates nothing');
   await project.root('cp /usr/sbin/fettled /srv/newer; echo newer >>/srv/newer; mv /srv/newer /usr/sbin/fettled');
-  await project.sh('fettle setup --in-place --yes; tail -c 6 .fettle/copy/bin/fettled | grep -q newer');
+  await project.sh(`fettle setup --in-place --yes; tail -c 6 ${OWN}/copy/bin/fettled | grep -q newer`);
   await project.up();
   assert.notStrictEqual(await project.ids(), ids);
   await project.sh(': | tar -c -T - | docker import - empty');
-  assert.match(await project.sh('docker run --rm -v "$PWD/.fettle/copy:/.fettle:ro" empty /.fettle/bin/fettled --version'), /^fettled /);
+  assert.match(await project.sh(`docker run --rm -v $(echo ${OWN})/copy:/.fettle:ro empty /.fettle/bin/fettled --version`), /^fettled /);
 }
 
 async function replacesLostFolder(project) {
-  await project.sh('rm -r .fettle; docker compose restart ollama || test -d .fettle/copy');
-  await project.shows('fettle status', /has lost its folder .fettle/);
+  const copy = (await project.sh(`echo ${OWN}/copy`)).trim();
+  for (const damage of [`: >${copy}/services/ollama.json; rm ${copy}/bin/fettled`, `rm -r ${OWN}`]) {
+    await project.sh(`${damage}; docker compose --profile big up -d --force-recreate ollama llama`);
+    await project.up();
+    for (const one of ['ollama', 'llama']) await project.shows(`docker compose --profile big logs ${one}`, /runs without Fettle/);
+  }
+  assert.ok((await project.environment()).includes('LD_PRELOAD=/models/preloaded.so'));
+  await project.shows('fettle status', /folder for it is lost/);
   await project.sh(`fettle setup --in-place --receiver ${RECEIVER} --yes`);
   await project.up();
   await project.shows('fettle status', /Send requests to http:\/\/ollama:11434\/v1/);
+  await project.root('rm -r /srv/sam/.local/state/*-empty-*');
+}
+
+/** The files and the container are made as 0.7.0 left them. Its override lacks only the checksum. */
+async function convertsFormerFolder(project) {
+  await project.sh(`mv ${OWN} .fettle; rm .fettle/override.yaml .fettle/copy/override; echo '*' >.fettle/.gitignore
+    sed -i '/fettle.folder/d; s|/srv/sam/[^:]*/copy|./.fettle/copy|' compose.override.yaml`);
+  await project.up();
+  await project.untilHealthy();
+  assert.match(await project.sh('fettle setup --in-place --yes --replace; test -e .fettle/copy; rm *.edited-*'), /run setup once more/);
+  await project.up();
+  await project.sh(`fettle setup --in-place; test ! -e .fettle; grep -rq secret-hook ${OWN}/copy/services`);
+}
+
+async function outlastsCleaning(project) {
+  await project.root(': >/srv/alerts');
+  await project.untilHealthy();
+  await project.sh('git clean -fdx');
+  await project.shows('fettle status', /override was removed/);
+  await project.sh('docker compose --profile big up -d');
+  await project.shows('cat /srv/alerts', /is not watched.*override was removed/);
+  await project.sh('fettle setup --in-place --yes; docker compose --profile big down; docker volume rm ai_fettle-ollama');
+  await project.up();
+  await project.untilHealthy();
 }
 
 async function outlastsPackage(project) {
@@ -253,8 +291,19 @@ async function uninstalls(project) {
   assert.match(await project.sh('fettle uninstall --yes'), /docker compose --profile big up -d/);
   await project.sh('docker restart ai-ollama-1');
   await project.up();
-  await project.sh('fettle uninstall --yes; test ! -e .fettle; test ! -e compose.override.yaml');
+  await project.sh(`fettle uninstall --yes; test ! -e ${OWN}; test ! -e compose.override.yaml`);
   await assert.rejects(project.pidIn(OLLAMA, 'fettled'));
+}
+
+async function keepsOwnOverride(project) {
+  await project.sh(`echo 'services: {ollama: {entrypoint: "ollama \${VERB}", environment: {OWN: 1}}}' >compose.override.yaml
+    printf VERB=serve >>.env; cp .env ../sam/env; git add .; docker compose --profile big up -d
+    fettle setup --in-place --receiver ${RECEIVER} --yes; git clean -fdx; sed -i s/VERB=serve/VERB=start/ .env ../sam/env`);
+  await project.up();
+  await project.untilHealthy();
+  assert.match(await project.root(`cat /proc/${await project.pidIn(OLLAMA, 'ollama')}/cmdline`), /start/);
+  await project.sh('docker exec ai-ollama-1 printenv OWN; fettle uninstall --yes; cmp .env ../sam/env; rm compose.override.yaml');
+  await project.up();
 }
 
 async function namesItsFile(project) {
@@ -274,13 +323,16 @@ const STEPS = {
   'an engine that cannot be moved any more serves without Fettle, and that is alerted': givesWay,
   'a lost GPU causes an alert and one exit': exitsOnceForGpu,
   'setup refreshes the copy, which needs nothing of the image': refreshesCopy,
-  'setup replaces a folder that was lost': replacesLostFolder,
+  'the engines start without the copy or its settings, and setup replaces those': replacesLostFolder,
+  'setup moves a folder of 0.7.0 out of the project': convertsFormerFolder,
+  'Fettle outlasts the volumes, and reports an override that was cleaned away': outlastsCleaning,
   'the project outlasts the package': outlastsPackage,
   'uninstall gives the engines back': uninstalls,
+  'a plain `up` keeps Fettle beside an override of the project, also after `git clean`': keepsOwnOverride,
   'with -f the override has a name of its own, and the history was kept': namesItsFile,
 };
 
-test('Fettle as the entrypoint of Compose services', { skip, timeout: 12 * WITHIN_MS }, () => Scene.play(async (scene) => {
+test('Fettle as the entrypoint of Compose services', { skip, timeout: 15 * WITHIN_MS }, () => Scene.play(async (scene) => {
   const project = await Project.boot(scene);
   for (const [title, step] of Object.entries(STEPS)) {
     await step(project).catch(async (error) => {
