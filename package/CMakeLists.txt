@@ -80,8 +80,8 @@ list(REMOVE_DUPLICATES deb_needs)
 list(JOIN deb_needs ", " CPACK_DEBIAN_PACKAGE_DEPENDS)
 list(JOIN rpm_needs ", " CPACK_RPM_PACKAGE_REQUIRES)
 # ca-certificates: whom the receivers trust that are told over TLS. tzdata: how clocks go at the places
-# of maintenance windows.
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, tzdata")
+# of maintenance windows. nftables: closes a moved engine's port to hosts outside the cluster.
+set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "ca-certificates, nftables, tzdata")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "bash-completion, haproxy | nginx")
 
 set(CPACK_RPM_FILE_NAME RPM-DEFAULT)
@@ -95,7 +95,7 @@ set(CPACK_RPM_PACKAGE_REQUIRES_PREUN systemd)
 set(CPACK_RPM_POST_INSTALL_SCRIPT_FILE ${scripts}/postinst)
 set(CPACK_RPM_PRE_UNINSTALL_SCRIPT_FILE ${scripts}/prerm)
 set(CPACK_RPM_POST_UNINSTALL_SCRIPT_FILE ${scripts}/postrm)
-set(CPACK_RPM_SPEC_MORE_DEFINE "%define _build_id_links none\nRecommends: ca-certificates, tzdata")
+set(CPACK_RPM_SPEC_MORE_DEFINE "%define _build_id_links none\nRecommends: ca-certificates, nftables, tzdata")
 # Folders of other packages. On RHEL some have other modes, so owning them would be a conflict.
 set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION /usr/sbin /usr/lib/systemd /usr/lib/systemd/system
   /usr/lib/sysusers.d /usr/share/man /usr/share/man/man1 /usr/share/man/man8)

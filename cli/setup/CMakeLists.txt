@@ -20,4 +20,5 @@ fettle_library(setup
     adopt/adopt.cc adopt/running_up.cc parts/find_parts.cc
     membership/invitation.cc membership/move.cc membership/own_member.cc membership/rejoin.cc membership/takeover.cc
     unit/closed_ports.cc unit/exec_unit.cc unit/find_units.cc unit/follow_unit.cc unit/move_units.cc unit/restore_units.cc
+    unit/running_requests.cc unit/status_check.cc
   LINKS fettle_proposal fettle_cli fettle_gateway_protocol)

@@ -144,8 +144,10 @@ Result<Adoption> plan_adoption(const Candidate& candidate, const Options& option
   FETTLE_TRY(move.engine.host, engine_host_for(adoption, engine->address, known.has_value(),
                                                opened.has_value(), options));
   // In place it gets a new port, so that fettled cannot take the old process for the new one.
+  // One that leaves loopback gets one too, since only such a port is closed to other hosts.
+  const bool gets_port = it.in_place || core::is_loopback(engine->address.host);
   move.engine.port =
-      it.in_place ? port_for_engine(it.listen_port, found.ports) : engine->address.port;
+      gets_port ? port_for_engine(it.listen_port, found.ports) : engine->address.port;
   found.ports.insert(move.engine.port);
   if (!it.has_gateway) move.listen = {move.engine};
   add_unit_files(known, found.units.program, adoption);

@@ -16,7 +16,7 @@ Status run_nft(Words arguments) {
   FETTLE_TRY(std::string nft, io::find_nft());
   arguments.insert(arguments.begin(), std::move(nft));
   const auto done = run_system_program(std::move(arguments));
-  return done ? Status{} : fail(Code::Io, "nft refuses Fettle's table. Try: nft list tables");
+  return done ? Status{} : fail(Code::Io, "nft refuses Fettle's table");
 }
 
 }  // namespace
@@ -28,8 +28,8 @@ Status close_engine_port(const core::Address& engine) {
       {engine.port}, members.value_or(io::MemberIps()), io::OtherMembers::Kept));
   if (!closed) {
     return fail(Code::Io,
-                "the port " + std::to_string(engine.port) +
-                    " cannot be limited to the cluster's members: " + closed.error().what);
+                "The port " + std::to_string(engine.port) +
+                    " cannot be limited to the cluster's members: " + closed.error().what + ".");
   }
   // By this file fettled knows that the port is closed, and admits each member at once.
   if (!members) std::ignore = io::store_member_ips({});

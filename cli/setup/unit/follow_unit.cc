@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/commands/service.h"
 #include "cli/setup/look.h"
+#include "cli/setup/unit/closed_ports.h"
 #include "cli/setup/unit/find_units.h"
 #include "cli/setup/unit/unit_start.h"
 #include "cli/setup/write.h"
@@ -179,7 +180,12 @@ int follow_unit(const Words& arguments) {
   Variables now = show_unit(name, "MainPID,ControlPID");
   if (now["MainPID"] != "0" || now["ControlPID"] != "0") return EXIT_SUCCESS;
   UnitStart start = plan_start(unit, all);
-  const std::uint16_t engine_port = move_of(unit.files).value_or(Move{}).engine.port;
+  const core::Address engine = move_of(unit.files).value_or(Move{}).engine;
+  const std::uint16_t engine_port = engine.port;
+  if (start.why_unwatched.empty()) {
+    if (const Status closed = close_engine_port(engine); !closed)
+      start.why_unwatched = closed.error().what;
+  }
   if (start.why_unwatched.empty()) {
     if (const Status taken = take_addresses_for(start, engine_port); !taken)
       start.why_unwatched = taken.error().what;

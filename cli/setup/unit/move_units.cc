@@ -8,10 +8,14 @@
 #include "cli/commands/service.h"
 #include "cli/setup/ask.h"
 #include "cli/setup/steps.h"
+#include "cli/setup/unit/closed_ports.h"
 #include "cli/setup/unit/find_units.h"
 #include "cli/setup/unit/follow_unit.h"
+#include "cli/setup/unit/running_requests.h"
 #include "cli/setup/unit/start_watch.h"
+#include "cli/setup/unit/status_check.h"
 #include "cli/setup/write.h"
+#include "io/host/port_filter.h"
 #include "io/loop/files.h"
 #include "io/loop/timer.h"
 #include "spec/founding.h"
@@ -75,6 +79,45 @@ Status await_unit(const UnitMove& one, const std::string& invocation, const Opti
   }
 }
 
+Status await_quiet_moment(const UnitMove& one) {
+  constexpr core::Duration kWaitMax = std::chrono::seconds(30);
+  if (!has_running_request(one.move)) return {};
+  std::fprintf(stderr, "Waiting until %s has no request.\n", one.unit.c_str());
+  const core::Time latest = io::Loop::now() + kWaitMax;
+  while (has_running_request(one.move) && io::Loop::now() < latest)
+    FETTLE_CHECK(pause_unless_interrupted());
+  return {};
+}
+
+/// A difference must last, since the gateway and the engine have only just started.
+Status await_same_statuses(const std::string& unit, const StatusCheck& check) {
+  constexpr core::Duration kSettlesWithin = std::chrono::seconds(15);
+  for (const core::Time latest = io::Loop::now() + kSettlesWithin;;) {
+    const Status same = check.compare();
+    if (same) return {};
+    if (io::Loop::now() >= latest) {
+      return fail(Code::Conflict, "The clients of " + unit + " would notice the gateway. " +
+                                      same.error().what +
+                                      " To give it a port of its own, use: fettle setup --gateway");
+    }
+    FETTLE_CHECK(pause_unless_interrupted());
+  }
+}
+
+/// By unit. A gateway that is not in the engine's place passes only some paths anyway.
+std::map<std::string, StatusCheck> ask_before_moves(const Plan& plan, const Options& options) {
+  const std::string own_ip =
+      options.address.empty() ? find_own_address().value_or("") : options.address;
+  std::map<std::string, StatusCheck> checks;
+  for (const UnitMove& one : plan.moves) {
+    const bool is_in_place = std::ranges::any_of(plan.services, [&](const Service& service) {
+      return service.in_place && service.listen == one.move.listen.front();
+    });
+    if (one.restarts && (is_in_place || !one.is_new)) checks.try_emplace(one.unit, one, own_ip);
+  }
+  return checks;
+}
+
 Status await_predecessors(const std::function<bool()>& is_done) {
   constexpr core::Duration kEndsWithin = std::chrono::minutes(3);
   for (const core::Time latest = io::Loop::now() + kEndsWithin; !is_done();) {
@@ -100,6 +143,7 @@ class Relocation {
   /// The gateway starts while the engines load, so it holds their clients' requests, and an
   /// `ExecStartPost=` that polls the former address gets its response.
   Status run(const Common& common, const Options& options, Words& written) {
+    const auto checks = ask_before_moves(plan_, options);
     FETTLE_CHECK(write_plan(plan_, options, written));
     for (const UnitMove& one : plan_.moves) {
       if (!one.drop_in.changes()) continue;
@@ -113,6 +157,7 @@ class Relocation {
     FETTLE_CHECK(start_gateway());
     for (const UnitMove& one : plan_.moves) {
       if (!one.restarts || one.is_new) continue;
+      FETTLE_CHECK(await_quiet_moment(one));
       std::string& invocation = restarted_[one.unit];
       FETTLE_TRY(invocation, restart_unit(one.unit));
     }
@@ -130,11 +175,13 @@ class Relocation {
     for (const UnitMove& one : plan_.moves) {
       if (one.restarts) FETTLE_CHECK(await_unit(one, restarted_.at(one.unit), options));
     }
+    for (const auto& [unit, check] : checks) FETTLE_CHECK(await_same_statuses(unit, check));
     return {};
   }
 
   /// Goes on after a failed step. Returns the errors.
   Words take_back(const Words& written) {
+    const auto filtered = io::read_filtered_ports();
     Words errors;
     const auto step = [&](const Status& done) {
       if (!done) errors.push_back(done.error().what);
@@ -163,6 +210,7 @@ class Relocation {
       step(systemctl({"reset-failed", "--", unit}));  // its failed starts count against a limit
       step(systemctl({"restart", "--no-block", "--", unit}));
     }
+    remove_port_filter(filtered);
     return errors;
   }
 

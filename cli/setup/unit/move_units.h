@@ -19,8 +19,9 @@ class Predecessors {
 };
 
 /// Writes the plan's files and drop-ins, restarts the units, starts the gateway and fettled, and
-/// waits until each engine serves at its former address. After a failure, SIGINT, SIGTERM or
-/// SIGHUP, the files and units are as they were before. `written` is as for write_plan().
+/// waits until each engine serves at its former address as it did (status_check.h). After a
+/// failure, SIGINT, SIGTERM or SIGHUP, the files and units are as they were before. `written` is as
+/// for write_plan().
 Status move_units(const Common& common, const Options& options, const Plan& plan,
                   Predecessors& predecessors, Words& written);
 

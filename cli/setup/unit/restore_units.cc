@@ -3,9 +3,11 @@
 #include <unistd.h>
 
 #include "cli/commands/service.h"
+#include "cli/setup/unit/closed_ports.h"
 #include "cli/setup/unit/find_units.h"
 #include "cli/setup/unit/follow_unit.h"
 #include "cli/setup/write.h"
+#include "io/host/port_filter.h"
 
 namespace fettle::cli::setup {
 
@@ -15,6 +17,7 @@ Status restore_units(Words& report) {
     if (!step && result) result = std::unexpected(step.error());
     return step.has_value();
   };
+  const auto filtered = io::read_filtered_ports();
   Words units;
   for (const std::string& unit : find_moved_units()) {
     const std::string path = drop_in_path_of(unit);
@@ -32,6 +35,7 @@ Status restore_units(Words& report) {
       report.push_back(unit + " is restarting at its own address.");
     }
   }
+  remove_port_filter(filtered);
   return result;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/gateway.h"
+#include "core/model/moved_ports.h"
 #include "core/model/unit_name.h"
 
 namespace fettle::cli::setup {
@@ -70,7 +71,7 @@ void add_move_notes(const Found& found, Plan& plan) {
   for (const UnitMove& one : plan.moves) {
     if (!one.restarts) continue;
     plan.notes.push_back(
-        one.unit + " will restart, which cuts its running requests. Its clients keep " +
+        one.unit + " will restart once it has no request, or after 30 s. Its clients keep " +
         addresses_text(one.move.listen) + ". If it does not serve afterwards, setup undoes this.");
     plan.notes.push_back(one.unit +
                          " will see every connection come from 127.0.0.1, so its own checks by a "
@@ -94,9 +95,9 @@ Found with_units_keys(Found found) {
 }
 
 std::uint16_t port_for_engine(std::uint16_t former, const std::set<std::uint16_t>& used) {
-  constexpr int kFirst = 20000, kCount = 10000;
-  auto port = static_cast<std::uint16_t>(kFirst + (former % kCount));
-  while (port < UINT16_MAX && used.contains(port)) ++port;
+  std::uint16_t port = 0;
+  for (int i = 0; i < core::kMovedPorts && (port == 0 || used.contains(port)); ++i)
+    port = static_cast<std::uint16_t>(core::kFirstMovedPort + ((former + i) % core::kMovedPorts));
   return port;
 }
 

@@ -9,7 +9,7 @@ namespace fettle::cli::setup {
 /// `found`, with what each engine says of itself when it gets the key from its unit.
 Found with_units_keys(Found found);
 
-/// It resembles the former port, and lies below those of outgoing connections.
+/// One of core/model/moved_ports.h that resembles the former port.
 std::uint16_t port_for_engine(std::uint16_t former, const std::set<std::uint16_t>& used);
 
 /// After the services were chosen. Fills `plan.moves`, or `plan.obstacle` if any engine cannot be
