@@ -1,5 +1,7 @@
 #include "cli/setup/gateway.h"
 
+#include <format>
+
 #include "base/text.h"
 #include "core/model/ip_range.h"
 #include "core/model/spec/gateway_watch.h"
@@ -143,8 +145,7 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan) {
   const std::string& wanted = *options.gateway;
   std::set<std::uint16_t> used = found.ports;
   used.insert({core::kApiPort, core::kClusterPort});
-  const bool for_network = !options.cluster.empty();
-  core::Address at{for_network ? "0.0.0.0" : "127.0.0.1", spare_port(used)};
+  core::Address at{"127.0.0.1", spare_port(used)};
   if (!wanted.empty()) {
     FETTLE_TRY(at, spec::read_listen_option(options.listen_flag(), wanted));
   }
@@ -156,6 +157,11 @@ Status use_gateway(const Found& found, const Options& options, Plan& plan) {
   const bool shared = options.one_listener && can_share_listener(plan.services);
   if (spec::is_wildcard(at.host) && !plan.services.empty()) {
     plan.notes.emplace_back("The gateway listens on all addresses, and has no login of its own.");
+  } else if (wanted.empty() && !options.cluster.empty() && !plan.services.empty()) {
+    plan.notes.push_back(std::format(
+        "The gateway serves only its own host. For clients on others, pass --listen 0.0.0.0:{}, or "
+        "later put that address into `traffic.listen` and each host's `allow.gateway`.",
+        at.port));
   }
   for (Service& service : plan.services) {
     while (at.port < UINT16_MAX && used.contains(at.port)) ++at.port;

@@ -22,6 +22,7 @@
 #include "io/loop/files.h"
 #include "io/loop/secrets.h"
 #include "io/loop/service.h"
+#include "spec/addresses.h"
 #include "spec/edit/yaml_edit.h"
 #include "spec/forms.h"
 #include "spec/text.h"
@@ -250,6 +251,10 @@ class HostJoin {
     offer_ = {{"servers", ordered_json::array()},    {"service", options_.service},
               {"new_service", options_.new_service}, {"part_of", options_.part_of},
               {"gateway", !options_.no_gateway},     {"ports_in_use", found.ports}};
+    if (!options_.listen.empty()) {
+      FETTLE_TRY(const core::Address listen, spec::read_listen_option("--listen", options_.listen));
+      offer_["listen"] = to_string(listen);
+    }
     FETTLE_CHECK(offer_workers(found.workers));
     std::set<std::uint16_t> ports;
     Words silent;
@@ -524,6 +529,11 @@ Status check_host_options(const JoinOptions& join, const HostOptions& options) {
   }
   FETTLE_CHECK(
       check_options({.receiver = options.receiver, .container_socket = options.container_socket}));
+  if (!options.listen.empty()) {
+    FETTLE_TRY(const core::Address at, spec::read_listen_option("--listen", options.listen));
+    if (!io::is_own(at.host))
+      return fail(Code::Invalid, "--listen: " + at.host + " is not an IP address of this host.");
+  }
   if (options.dry_run || geteuid() == 0) return {};
   return fail(Code::Invalid, "This needs root. Use sudo, or look first with --dry-run.");
 }

@@ -20,6 +20,7 @@ struct HostOptions {
   bool with_ray = false;
   std::string receiver;
   std::string container_socket;
+  std::string listen;
 
   bool operator==(const HostOptions&) const = default;
 };

@@ -83,6 +83,10 @@ void add_joining(CLI::App& app, Chosen& chosen) {
       ->type_name("URL")
       ->transform(spec::with_lower_case_scheme);
   join->add_flag("--no-gateway", own->no_gateway, "run no gateway on this host");
+  join->add_option("--listen", own->listen,
+                   "the gateway's address for a new service, or for one in an engine's place")
+      ->type_name("ADDR")
+      ->excludes("--no-gateway");
   join->add_option("--service", own->service,
                    "the service for a server that fits several, or whose model is unknown")
       ->type_name("NAME");

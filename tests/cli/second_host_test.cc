@@ -103,8 +103,20 @@ TEST(JoiningHost, AnotherModelIsANewServiceAtAFreePort) {
   const core::ServiceSpec added = admitted(offer).spec.services.at(1);
   EXPECT_EQ(added.model.id, offer.servers[0].traits.model);
   EXPECT_EQ(added.nodes.size(), 2U);
-  EXPECT_EQ(added.traffic.place, "0.0.0.0:8082");
+  EXPECT_EQ(added.traffic.place, "127.0.0.1:8082");
   EXPECT_EQ(added.traffic.hosts, Words{"gpu2"});
+  offer.listen = {"0.0.0.0", 9090};
+  EXPECT_EQ(admitted(offer).spec.services.at(1).traffic.place, "0.0.0.0:9090");
+}
+
+TEST(JoiningHost, ListensAtTheOpenAddressOfAnotherHostsEngineOnlyIfItIsToldTo) {
+  const std::string in_place = spec_with("kind: gateway", "kind: gateway, transparent: true");
+  HostOffer offer = offer_of(8000);
+  const auto closed = admitted(offer, in_place);
+  EXPECT_TRUE(closed.listeners.empty());
+  EXPECT_TRUE(joined(closed.notes).contains("pass --listen 0.0.0.0:8080"));
+  offer.listen = {"0.0.0.0", 8080};
+  EXPECT_EQ(admitted(offer, in_place).listeners, std::set<std::string>{"0.0.0.0:8080"});
 }
 
 TEST(JoiningHost, AsksWhichServiceIfSeveralFit) {
@@ -273,6 +285,11 @@ TEST(FirstHost, OpensTheAddressesOfItsProposalAndOfItsFiles) {
   EXPECT_EQ(fresh.obstacle, "");
   EXPECT_EQ(fresh.spec->services.at(0).nodes.at(1).address.host, "10.0.0.1");
   EXPECT_EQ(fresh.gateway_changes.at(0).text,
+            "Send the clients of qwen to http://127.0.0.1:8080/v1");
+  EXPECT_TRUE(joined(fresh.notes).contains("pass --listen 0.0.0.0:8080"));
+  Options open = inviting();
+  open.gateway = ":8080";
+  EXPECT_EQ(make_plan(found, open)->gateway_changes.at(0).text,
             "Send the clients of qwen to http://10.0.0.1:8080/v1");
 
   const Plan alone = make_plan(found, {}).value();

@@ -128,8 +128,9 @@ Status let_join(const Request& request, Backend& backend, const Done& done) {
 /// certificate that it got for this invitation. An admin's token takes the place of one that has
 /// expired.
 Status add_joining_nodes(const Request& request, Backend& backend, const Done& done) {
-  FETTLE_TRY(const json body, body_of(request, {"servers", "service", "new_service", "gateway",
-                                                "ports_in_use", "workers", "part_of", "dry_run"}));
+  FETTLE_TRY(const json body,
+             body_of(request, {"servers", "service", "new_service", "gateway", "listen",
+                               "ports_in_use", "workers", "part_of", "dry_run"}));
   FETTLE_TRY(const bool dry_run, flag_in(body, "dry_run"));
   const bool invited = request.visitor.invited_as.has_value();
   const auto holder = io::holder_of(request.shown.certificate);

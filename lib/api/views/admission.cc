@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "core/model/ip_range.h"
 #include "core/model/urls.h"
 
 namespace fettle::api {
@@ -50,6 +51,9 @@ Result<core::HostOffer> offer_in(const HostRequest& request) {
     offer.service = body.value("service", "");
     offer.new_service = body.value("new_service", "");
     offer.gateway = body.value("gateway", false);
+    offer.listen = core::parse_address(body.value("listen", ""));
+    if (body.contains("listen") && !(offer.listen && core::is_ip_range(offer.listen->host)))
+      return fail(Code::Invalid, "`listen` must be IP:PORT");
     offer.ports_in_use = body.value("ports_in_use", std::set<std::uint16_t>());
     for (ordered_json& one : body.value("servers", std::vector<ordered_json>())) {
       auto same_model = one.value("same_model", std::map<std::string, bool>());

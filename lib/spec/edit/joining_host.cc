@@ -212,6 +212,11 @@ class Admitter {
     }
     const auto listen = spare_listener();
     if (!listen) return service;
+    if (!offer_.listen) {
+      result_.notes.push_back("The gateway of " + name +
+                              " serves only its own host. For clients on others, pass --listen " +
+                              to_string(core::Address{"0.0.0.0", listen->port}) + ".");
+    }
     service.gateway = {.listen = {*listen}, .hosts = {offer_.member}};
     if (server.traits.has_own_api && !core::is_loopback(listen->host)) {
       result_.notes.push_back(
@@ -235,16 +240,13 @@ class Admitter {
   }
 
   /// A port of its own, since a shared one would refuse model names that pass today. It is open to
-  /// the network only if another listener is.
+  /// the network only if the operator says so.
   std::optional<core::Address> spare_listener() const {
     std::set<std::uint16_t> used = offer_.ports_in_use;
     used.insert({core::kApiPort, core::kClusterPort});
-    core::Address at{"127.0.0.1", kFirstGatewayPort};
+    core::Address at = offer_.listen.value_or(core::Address{"127.0.0.1", kFirstGatewayPort});
     for (const core::ServiceSpec& service : services()) {
-      if (!has_gateway(service)) continue;
-      const core::Address other = listener_of(service);
-      used.insert(other.port);
-      if (is_wildcard(other.host)) at.host = other.host;
+      if (has_gateway(service)) used.insert(listener_of(service).port);
     }
     while (at.port < UINT16_MAX && used.contains(at.port)) ++at.port;
     const bool wanted = services().empty() || std::ranges::any_of(services(), has_gateway);
@@ -291,6 +293,12 @@ class Admitter {
     if ((service.traffic.hosts.empty() && voters_.size() != 1) ||
         has_key(result_.files, {"services", service.name, "traffic"}, "host")) {
       return "first list the members that have one in `traffic.hosts`.";
+    }
+    // That address is an engine's own, and only its host's firewall may be guarding it.
+    if (is_wildcard(listen.host) && core::flag_option(service.traffic.options, "transparent") &&
+        offer_.listen != listen) {
+      return "it would serve all who reach that host. To allow that, pass --listen " +
+             to_string(listen) + ".";
     }
     return "";
   }

@@ -60,7 +60,7 @@ async function firstDay(scene) {
     for (const port of PORTS) await startUnit(host, port);
   }
   const [gpu1, gpu2, gpu3] = hosts.map((host, i) => new Box({ host, name: NAMES[i], units: UNITS }));
-  const { join } = await gpu1.ask('setup', '--yes', '--receiver', pager.url, '--invite', 'gpu2', '--address', gpu1.host.address);
+  const { join } = await gpu1.ask('setup', '--yes', '--receiver', pager.url, '--invite', 'gpu2', '--listen', ':8080', '--address', gpu1.host.address);
   await gpu2.host.sh(`${join} --receiver ${pager.url}`);
   await untilHealthy(gpu1, gpu2);
   return { gpu1, gpu2, gpu3, pager };
