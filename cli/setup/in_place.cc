@@ -329,9 +329,6 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
   FETTLE_CHECK(check_not_worker(wish.command, host));
   InPlace plan = fill_placeholders(wish.command, host.environment, wish.free_port);
   plan.engine.host = wish.engine_host;
-  plan.warnings.emplace_back(
-      "The engine now sees every connection come from 127.0.0.1, so its checks by a client's "
-      "address no longer work. X-Forwarded-For has that address.");
   if (wish.listen) plan.listen = {*wish.listen};
   const bool has_placeholder = plan.command != wish.command || !plan.variables.empty();
   if (has_placeholder && !wish.listen) {
@@ -354,7 +351,10 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
     plan.profile = known->profile();
     known->move(plan);
   }
-  if (!(known && known->moves_host()) && !core::is_loopback(plan.listen.front().host)) {
+  if (core::is_loopback(plan.listen.front().host)) return plan;
+  plan.warnings.emplace_back(
+      "The engine sees this host's address for all remote clients. X-Forwarded-For has theirs.");
+  if (!(known && known->moves_host())) {
     plan.warnings.push_back(
         std::string(known ? "Its profile" : "{port}") +
         " moves only the port. Let the command listen on 127.0.0.1, or clients can "

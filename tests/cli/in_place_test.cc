@@ -123,10 +123,13 @@ TEST(InPlace, AnyOtherCommandMovesByThePlaceholder) {
   EXPECT_TRUE(plan_of("./serve {port}", "0.0.0.0:80")->warnings.back().contains("bypass"));
 }
 
-TEST(InPlace, ItGivesAllAddressesAndAWarning) {
+TEST(InPlace, ItGivesAllAddressesAndWarnsOnlyBeyondLoopback) {
   const InPlace plan = plan_of("llama-server --host 127.0.0.1,::1 --port 1").value();
   EXPECT_EQ(plan.addresses(), (Words{"127.0.0.1:1", "[::1]:1"}));
-  EXPECT_TRUE(plan.warnings.at(0).contains("checks by a client's address no longer work"));
+  EXPECT_TRUE(plan.warnings.empty());
+  EXPECT_TRUE(plan_of("llama-server --host 0.0.0.0 --port 1")
+                  ->warnings.at(0)
+                  .contains("all remote clients"));
 }
 
 TEST(InPlace, WhatCannotBeMovedIsRefusedWithItsCause) {

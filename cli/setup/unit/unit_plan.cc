@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "cli/setup/gateway.h"
+#include "core/model/ip_range.h"
 #include "core/model/moved_ports.h"
 #include "core/model/unit_name.h"
 
@@ -73,9 +74,10 @@ void add_move_notes(const Found& found, Plan& plan) {
     plan.notes.push_back(
         one.unit + " will restart once it has no request, or after 30 s. Its clients keep " +
         addresses_text(one.move.listen) + ". If it does not serve afterwards, setup undoes this.");
-    plan.notes.push_back(one.unit +
-                         " will see every connection come from 127.0.0.1, so its own checks by a "
-                         "client's address no longer work. X-Forwarded-For has that address.");
+    if (core::is_loopback(one.move.listen.front().host)) continue;
+    plan.notes.push_back(
+        one.unit +
+        " will see this host's address for all remote clients. X-Forwarded-For has theirs.");
   }
   if (found.containers.empty() || std::ranges::none_of(plan.moves, &UnitMove::changes)) return;
   plan.notes.emplace_back(
