@@ -213,7 +213,7 @@ spec::Engines Settings::engines() const {
 std::string Settings::cli_in_alerts() const {
   if (!container) return cli();
   return "docker compose -p " + container->project + " exec " + container->service + " " +
-         setup::kProgramInContainer;
+         container->program();
 }
 
 std::string Settings::cluster() const {

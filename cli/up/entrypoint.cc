@@ -7,10 +7,13 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 
 #include "base/text.h"
 #include "cli/setup/override/container_command.h"
+#include "cli/setup/override/launcher.h"
+#include "cli/up/own_alerts.h"
 #include "cli/up/step_aside.h"
 #include "io/loop/files.h"
 
@@ -41,17 +44,50 @@ std::string claim_history() {
   return temporary_history();
 }
 
+/// The launcher's first run. The parent is its shell, and /proc has the variables that it was
+/// given.
+[[noreturn]] void print_environment_of_shell() {
+  constexpr std::size_t kVariableBytesMax = 120000;  // Linux allows 128 KiB
+  const auto text =
+      io::read_file("/proc/" + std::to_string(getppid()) + "/environ", kVariableBytesMax);
+  const std::string saved =
+      setup::saved_environment(setup::split(text.value_or(""), std::string_view("\0", 1)));
+  if (!text || saved.size() > kVariableBytesMax) {
+    std::fputs("fettle: The container's variables are too large, or cannot be read.\n", stderr);
+    std::_Exit(EXIT_FAILURE);
+  }
+  std::_Exit(std::fputs(saved.c_str(), stdout) >= 0 && std::fflush(stdout) == 0 ? 0 : EXIT_FAILURE);
+}
+
+/// This process is loaded by now, so a preloaded library does not reach it any more.
+void restore_environment() {
+  const char* value = std::getenv(setup::kSavedEnvironment);
+  if (value == nullptr) return;
+  if (std::string_view(value) == setup::kPrintEnvironment) print_environment_of_shell();
+  const auto entries = setup::environment_saved_in(value);
+  if (!entries) return;
+  clearenv();
+  for (const std::string& entry : *entries) {
+    const std::size_t equals = entry.find('=');
+    if (equals != std::string::npos) setenv(entry.substr(0, equals).c_str(), &entry[equals + 1], 1);
+  }
+}
+
 }  // namespace
 
 Result<setup::ContainerSettings> enter_container(Options& options) {
+  restore_environment();
   constexpr std::size_t kSettingsBytesMax = std::size_t{1} << 20U;
   const std::string file = setup::kCopyMount + ("/" + setup::settings_file_of(options.name));
   const auto settings =
       setup::container_settings_in(io::read_file(file, kSettingsBytesMax).value_or(""));
   if (!settings) {
-    return fail(Code::Invalid, printable(file) +
-                                   " is missing or damaged. Run `fettle setup --in-place` in the "
-                                   "folder of the Compose project.");
+    const std::string why = printable(file) +
+                            " is missing or damaged. Run `fettle setup --in-place --receiver URL` "
+                            "in the folder of the Compose project.";
+    if (options.after_dashes.empty()) return fail(Code::Invalid, why);
+    std::fprintf(stderr, "fettle: The engine runs without Fettle. %s\n", why.c_str());
+    run_without_fettle(options.after_dashes);
   }
   options.after_dashes = settings->command_for(options.after_dashes);
   if (options.after_dashes.empty()) return fail(Code::Invalid, "The service has no command.");
@@ -63,6 +99,26 @@ Result<setup::ContainerSettings> enter_container(Options& options) {
   options.receiver_kind = settings->receiver_kind;
   use_state_home(claim_history());
   return *settings;
+}
+
+void drop_preloading(std::vector<std::string>& environment) {
+  std::erase_if(environment, [](const std::string& entry) {
+    return setup::has(setup::preloading_variables(), entry.substr(0, entry.find('=')));
+  });
+}
+
+void report_lost_override(const Settings& settings) {
+  struct stat entry{};
+  const std::string file = std::string(setup::kCopyMount) + "/" + setup::kOverrideLink;
+  if (stat(file.c_str(), &entry) != 0 || entry.st_nlink != 1) return;
+  const std::string text =
+      "The container has stopped, and Fettle's override was removed from its project or replaced, "
+      "as by `git clean`. So the engine may come back without Fettle. In the project's folder, "
+      "run `fettle setup --in-place && docker compose up -d`.";
+  std::fprintf(stderr, "fettle: %s\n", text.c_str());
+  if (const auto sent = send_own_alert(settings, {OwnAlert::About::Outage, "unwatched", text});
+      !sent)
+    std::fprintf(stderr, "fettle: %s\n", sent.error().what.c_str());
 }
 
 Status prepare_volume() {

@@ -1,5 +1,5 @@
 // `fettle up --entrypoint`: the first process of an engine's container, from the copy that
-// `fettle setup --in-place` made (cli/setup/override/). It changes no variable. All calls block.
+// `fettle setup --in-place` made (cli/setup/override/). All calls block.
 #pragma once
 
 #include "cli/setup/override/container_settings.h"
@@ -9,9 +9,18 @@
 
 namespace fettle::cli::up {
 
-/// Completes `options` from the service's settings, and chooses the folder for the history.
-/// A command that starts no engine, as with `docker compose run SERVICE sh`, replaces this process.
+/// Gives this process the container's own variables again (launcher.h), completes `options` from
+/// the service's settings, and chooses the folder for the history. The owner's command replaces
+/// this process if those settings are lost, or if it starts no engine, as with `docker compose run
+/// SERVICE sh`.
 Result<setup::ContainerSettings> enter_container(Options& options);
+
+/// For Fettle's own programs: removes the variables that would load the image's libraries into
+/// them.
+void drop_preloading(std::vector<std::string>& environment);
+
+/// At the container's end: alerts if its successor may be made without the override.
+void report_lost_override(const Settings& settings);
 
 /// As root: lets any user of the container keep a history in the volume.
 Status prepare_volume();

@@ -108,6 +108,7 @@ Result<int> serve_in(Folder& folder, const Options& options, bool is_unattended,
   Programs programs{.environment = environment_for_children(), .print_logs = options.verbose};
   programs.environment.insert(programs.environment.begin(),
                               "FETTLE_MEMORY_DIR=" + memory_for_data(settings.paths));
+  if (settings.container) drop_preloading(programs.environment);
   FETTLE_TRY(programs.fettled, find_own_program("fettled"));
   FETTLE_TRY(programs.gateway, find_own_program("fettle-gateway"));
   if (const Status free = check_engine_port(settings); !free) return end_with(free.error());
@@ -195,6 +196,7 @@ Result<int> serve_with(const Options& options, Settings& settings,
   if (shared.ending == SessionEnd::Other ||
       (shared.ending == SessionEnd::OwnFault && !steps_aside)) {
     alert_of_end(settings);
+    if (settings.container) report_lost_override(settings);
     return code;
   }
   if (shared.ending != SessionEnd::NewAddress)
