@@ -1,4 +1,4 @@
-// The disk is full, or the data directory cannot be written.
+// The disk is full or read-only, or the data on it is damaged.
 'use strict';
 
 const assert = require('node:assert');
@@ -8,9 +8,10 @@ const { execFileSync } = require('node:child_process');
 const { test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
 const { runToEnd } = require('../../support/js/processes.js');
-const { FETTLED, Scene } = require('../../support/js/scene.js');
+const { FETTLED, Scene, freePort } = require('../../support/js/scene.js');
 const { Site } = require('../../support/js/site.js');
-const { QUICK } = require('../../support/js/site_options.js');
+const { CLUSTER, QUICK, SMALLEST } = require('../../support/js/site_options.js');
+const { story } = require('../../support/js/up_user.js');
 
 const DISK = '4m';
 const RESERVE_BYTES = 512 << 10;
@@ -18,9 +19,9 @@ const WITHIN_MS = 60000;
 const skip = process.getuid() === 0 ? false : 'needs root: it mounts a small file system';
 
 /** A small file system of the test's own at `folder`. */
-function mountSmall(scene, folder) {
+function mountSmall(scene, folder, options = 'mode=700') {
   fs.mkdirSync(folder, { recursive: true });
-  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK}`, 'fettle-test', folder]);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK},nr_inodes=200,${options}`, 'fettle-test', folder]);
   // After the processes: what is mounted lazily ends with its last user.
   scene.atEnd(() => execFileSync('umount', ['-l', folder]));
 }
@@ -38,7 +39,41 @@ function fill(file) {
   }
 }
 
-test('on a full disk the member alerts, writes from its reserve, waits for room, and loses nothing',
+const remount = (folder, options) => execFileSync('mount', ['-o', `remount,${options}`, folder]);
+
+/** Each makes the file system at `folder` unwritable, and returns what undoes that. */
+const FAULTS = {
+  'is full': (folder) => {
+    fill(path.join(folder, 'ballast'));
+    return () => fs.rmSync(path.join(folder, 'ballast'));
+  },
+  'has no inodes': (folder) => {
+    const { files, ffree } = fs.statfsSync(folder);
+    remount(folder, `nr_inodes=${files - ffree}`);
+    return () => remount(folder, `nr_inodes=${files}`);
+  },
+  'is read-only': (folder) => {
+    remount(folder, 'ro');
+    return () => remount(folder, 'rw');
+  },
+};
+
+const put = (site, key, value = 'kept') => site.view('kv', 'put', key, JSON.stringify(value));
+const hasIncident = (site, pattern, wanted = true) => site.until('incidents', ({ incidents }) =>
+  wanted === incidents.some((one) => !one.resolved_at && pattern.test(one.reason)), WITHIN_MS);
+const isolates = async (site, name) => {
+  await site.node(name).stop();
+  await site.until(`nodes ${name}`, (node) => node.admin === 'isolated');
+};
+
+/** Overwrites all but the first page of a database. Returns its new bytes. */
+function damage(file) {
+  const bytes = fs.readFileSync(file).fill('x', 4096);
+  fs.writeFileSync(file, bytes);
+  return bytes;
+}
+
+test('on a full disk the member alerts, writes from its reserve and then to memory, and loses nothing',
   { timeout: 180000, skip },
   () =>
     Scene.play(async (scene) => {
@@ -48,61 +83,154 @@ test('on a full disk the member alerts, writes from its reserve, waits for room,
       const reserve = () => fs.statSync(path.join(site.files.data, 'reserve')).size;
       await eventually(() => assert.strictEqual(reserve(), RESERVE_BYTES));
       const ballast = path.join(site.files.data, 'ballast');
-      const put = (key, value = 'kept') => site.view('kv', 'put', key, JSON.stringify(value));
-      const alerts = (wanted) => site.until('incidents', ({ incidents }) => wanted === incidents.some((one) =>
-        !one.resolved_at && /data directory.* is full/.test(one.reason)), WITHIN_MS);
-      /** Leaves a write waiting, which is larger than what was left of the reserve. */
-      const useUpReserve = async () => {
-        fill(ballast);
-        const writes = Promise.allSettled([...'abcdefghijkl'].map((key) => put(key, 'x'.repeat(60000))));
-        await eventually(() => assert.rejects(site.view('status'), /is full, so .* repairs nothing/), WITHIN_MS);
-        return { writes };
-      };
-
       for (const key of ['one', 'two', 'three']) {
         fill(ballast); // a download takes whatever becomes free
-        await put(key);
+        await put(site, key);
       }
-      await alerts(true);
+      await hasIncident(site, /data directory.* is full/);
 
-      let { writes } = await useUpReserve();
-      fs.rmSync(ballast);
-      await writes;
-      await put('four');
-      await eventually(() => site.view('status'));
-      await alerts(false);
-      assert.strictEqual(reserve(), RESERVE_BYTES);
-
-      ({ writes } = await useUpReserve());
-      await site.kill('fettled', 'SIGTERM');
+      fill(ballast);
+      const writes = Promise.allSettled([...'abcdefghijkl'].map((key) => put(site, key, 'x'.repeat(60000))));
+      await member.exit;
       assert.strictEqual(member.how, 'exit code 75');
-      assert.match(fs.readFileSync(member.log, 'utf8'), /\.db: .*full/);
-      fs.rmSync(ballast);
       await site.startFettle();
       await writes;
+      await put(site, 'four');
+      await hasIncident(site, /is full.* in memory/);
+      await site.kill('fettled', 'SIGKILL');
+      await site.startFettle();
+
+      fs.rmSync(ballast);
+      await hasIncident(site, /data directory/, false);
+      assert.strictEqual(reserve(), RESERVE_BYTES);
+      assert.ok(!fs.existsSync(`${site.files.socket}.data`));
       for (const key of ['one', 'two', 'three', 'four']) {
         assert.match(await site.fettle('kv', 'get', key), /kept/);
       }
     }),
 );
 
-test('a data directory that cannot be made or written is said at the start', { timeout: 60000, skip }, () =>
+for (const fault of ['has no inodes', 'is read-only']) {
+  test(`a member starts on a disk that ${fault}, repairs, alerts once, and leaves its data alone`, { timeout: 180000, skip }, () =>
+    Scene.play(async (scene) => {
+      const site = await Site.prepare(scene, SMALLEST);
+      mountSmall(scene, site.files.data);
+      await site.start();
+      await site.untilHealthy();
+      await put(site, 'before');
+      await site.kill('fettled', 'SIGTERM');
+      const stored = () => ['group.db', 'host.db'].map((name) => fs.readFileSync(path.join(site.files.data, name)));
+      const before = stored();
+      const undo = FAULTS[fault](site.files.data);
+
+      await site.startFettle();
+      await assert.rejects(runToEnd(FETTLED, ['--config', site.files.member]), /in use by another process/);
+      assert.match(await site.fettle('kv', 'get', 'before'), /kept/);
+      await isolates(site, 'chat-a');
+      const alerts = () => site.alerts().filter((one) => /data directory.* in memory/.test(one.text));
+      await eventually(() => assert.strictEqual(alerts().length, 1));
+      assert.match(alerts()[0].text, fault === 'is read-only' ? /Read-only file system/ : /is full/);
+      assert.deepStrictEqual(stored(), before);
+
+      // As a reboot does, this loses the copy.
+      await site.kill('fettled', 'SIGKILL');
+      fs.rmSync(`${site.files.socket}.data`, { recursive: true });
+      undo();
+      await site.startFettle();
+      assert.match(await site.fettle('kv', 'get', 'before'), /kept/);
+    }),
+  );
+}
+
+for (const database of ['group.db', 'host.db']) {
+  test(`a damaged ${database} is set aside, and the program that ran is not repeated`, { timeout: 180000 }, () =>
+    Scene.play(async (scene) => {
+      const runs = path.join(scene.folder, 'runs');
+      const program = scene.write('repair.sh', `#!/bin/sh\necho $FETTLE_NODE >>${runs}\nsleep 20\n`);
+      fs.chmodSync(program, 0o755);
+      const site = await Site.start(scene, {
+        ...QUICK,
+        route: SMALLEST.route,
+        nodeKeys: () => ({ host: 'solo' }),
+        config: { name: 'solo' },
+        allow: { exec: [program] },
+        spec: `playbooks:
+  - name: repair
+    match: {service: chat, verdict: [down]}
+    limits: {max_attempts: 1}
+    steps: [{id: run, action: exec.run, with: {argv: [${program}]}}]
+`,
+      });
+      await site.untilHealthy();
+      await site.node('chat-a').stop();
+      await eventually(() => assert.strictEqual(fs.readFileSync(runs, 'utf8'), 'chat-a\n'));
+      await site.kill('fettled', 'SIGTERM');
+      const bytes = damage(path.join(site.files.data, database));
+
+      await site.startFettle();
+      await eventually(() => assert.ok(site.alerts().some((one) => /has damaged data: .*\.db/.test(one.text))));
+      const aside = fs.readdirSync(site.files.data).filter((name) => name.startsWith('damaged-'));
+      assert.deepStrictEqual(fs.readFileSync(path.join(site.files.data, aside.find((name) => name.endsWith(database)))), bytes);
+      await site.until('runs', (view) => view.runs.length > 0 && view.runs.every((run) => run.finished_at));
+      await site.node('chat-b').stop();
+      await eventually(() => assert.strictEqual(fs.readFileSync(runs, 'utf8'), 'chat-a\nchat-b\n'));
+
+      for (const name of aside) fs.rmSync(path.join(site.files.data, name));
+      await hasIncident(site, /damaged/, false);
+    }),
+  );
+}
+
+test('a voter that cannot store makes no quorum, says why, and comes back by itself', { timeout: 240000, skip }, () =>
   Scene.play(async (scene) => {
-    const site = await Site.prepare(scene, QUICK);
-    fs.mkdirSync(site.files.data, { recursive: true });
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'ro', 'fettle-test', site.files.data]);
-    scene.atEnd(() => execFileSync('umount', ['-l', site.files.data]));
-    await assert.rejects(runToEnd(FETTLED, ['--config', site.files.member]), (error) => {
-      assert.match(error.message, /exit 1\n/);
-      assert.match(error.message, /data\/group\.db: /);
-      return true;
-    });
-    const text = fs.readFileSync(site.files.member, 'utf8').replace(site.files.data, `${site.files.member}/data`);
-    fs.writeFileSync(site.files.member, text);
-    await assert.rejects(runToEnd(FETTLED, ['--config', site.files.member]), (error) => {
-      assert.match(error.message, /exit 1\n/);
-      assert.match(error.message, /fettled\.yaml\/data: Not a directory/);
-      return true;
-    });
+    const site = await Site.prepare(scene, CLUSTER);
+    const data = path.join(scene.folder, 'data', 'm3');
+    mountSmall(scene, data);
+    const { group } = await site.start();
+    await site.untilHealthy();
+    await group.kill('m3');
+    const undo = FAULTS['is read-only'](data);
+    group.launch('m3');
+    await put(site, 'one');
+    await eventually(() => assert.ok(site.alerts().some((one) => /m3 cannot write to .*Read-only/.test(one.text))), 2 * WITHIN_MS);
+    await group.kill('m2');
+    await assert.rejects(put(site, 'two'));
+    undo();
+    await eventually(() => put(site, 'three'), WITHIN_MS);
+    await eventually(async () => assert.match(await group.fettle('m3', 'kv', 'get', 'one'), /kept/));
   }),
 );
+
+for (const [fault, cause] of Object.entries(skip ? {} : FAULTS)) {
+  story(`\`fettle up\` serves, repairs and alerts on a disk that ${fault}, and keeps its history`, async (user) => {
+    const disk = user.env.XDG_STATE_HOME;
+    mountSmall(user.scene, disk, 'mode=777');
+    const receiver = await user.receiver();
+    const command = ['--', process.execPath, 'engine.js', String(await freePort()), 'generic'];
+    const start = async () => {
+      const up = await user.up(['--name', 'chat', '--receiver', receiver.url, ...command]);
+      await eventually(async () => assert.match(await user.fettle(0, ['status']), /^chat is healthy/), WITHIN_MS);
+      return up;
+    };
+    const end = (up) => process.kill(up.pid, 'SIGTERM') && up.ended();
+    await end(await start());
+    const undo = cause(disk);
+
+    const up = await start();
+    const [, memory] = await up.says(/in memory, in (\/dev\/shm\/\S+)\./);
+    user.scene.atEnd(() => [memory, `${memory}+data`].forEach((one) => fs.rmSync(one, { recursive: true, force: true })));
+    await eventually(() => assert.ok(receiver.deliveries.some((one) => /disk of the data directory/.test(one.text))), WITHIN_MS);
+    assert.match(await user.fettle(4, ['up', '--name', 'chat', ...command]), /^chat runs already/);
+    await user.fettle(0, ['logs', 'chat']);
+    const engines = () => user.processes(/^\S*node engine\.js/);
+    const [first] = engines();
+    process.kill(first, 'SIGKILL');
+    await eventually(() => assert.ok(engines().some((pid) => pid !== first)), WITHIN_MS);
+
+    undo();
+    await end(up);
+    await start();
+    assert.ok(!fs.existsSync(memory) && !fs.existsSync(`${memory}+data`));
+    assert.match(await user.fettle(0, ['incidents']), /^\d+ +chat/m);
+  });
+}

@@ -20,7 +20,7 @@ const ASK_MS = 1000;
 const SETTLED_MS = 30000;
 const LOOK_AGAIN_MS = 100;
 const STOPPED = 'exit code 0';
-const DISK_FAILED = 'exit code 74';
+const DISK_FULL = 'exit code 75';
 /** The first of them steers the service's HAProxy. */
 const AGENTS = ['a1', 'a2'];
 const SERVICE_HOST = 'service'; // no fault touches it
@@ -218,8 +218,8 @@ class Cluster {
     await this.#resizeDisk(name, DATA_BYTES);
     const one = this.process(name);
     one.asked = false;
-    if (one.ended && one.how !== DISK_FAILED) {
-      throw new Error(`${name} ended with ${one.how} on a full disk, not with ${DISK_FAILED}`);
+    if (one.ended && one.how !== DISK_FULL) {
+      throw new Error(`${name} ended with ${one.how} on a full disk, not with ${DISK_FULL}`);
     }
     this.endedOnFullDisk += one.ended ? 1 : 0;
     return one.ended;
