@@ -12,13 +12,20 @@ struct Voter {
   Voter(io::Loop& loop, Certificates& certificates, const std::string& name, std::uint16_t port,
         core::MemberRole certified = core::MemberRole::Voter)
       : links(loop, certificates.of(name, certified),
-              {.hello = [name] { return hello_of(name, core::MemberRole::Voter); },
-               .on_hello = [](const wire::Hello&) -> Status { return fail(Code::Refused, "no"); },
-               .on_frame = {},
-               .on_up = {},
-               .on_down = {},
+              {.hello =
+                   [name] {
+                     wire::Hello hello = hello_of(name, core::MemberRole::Voter);
+                     hello.facts.level = core::kEngineLevel;
+                     return hello;
+                   },
+               .on_hello = [this](const wire::Hello&) -> Status {
+                 return takes_peers ? Status{} : fail(Code::Refused, "no");
+               },
+               .on_frame = [](const std::string&, const wire::Frame&) {},
+               .on_up = [](const std::string&) {},
+               .on_down = [](const std::string&) {},
                .on_dead = {},
-               .on_failed = {},
+               .on_failed = [](const std::string&) {},
                .on_refused = {},
                .on_agent_hello = [](const wire::Hello&) -> Status { return {}; },
                .on_agent_up = [this](const wire::Hello& h) { up.push_back(h.facts.name); },
@@ -38,6 +45,7 @@ struct Voter {
   std::vector<std::string> down;
   std::vector<std::string> frames;
   core::Duration costs{0};  // a frame, of the loop's time
+  bool takes_peers = false;
   Links links;
   wire::Voter at;
 };
@@ -58,6 +66,18 @@ struct Fleetling {
 };
 
 using AgentLinks = LinkRig;
+
+TEST_F(AgentLinks, AVoterLearnsTheAddressOfAnotherVotersAgent) {
+  Voter m1(loop, certificates, "m1", port());
+  Voter m2(loop, certificates, "m2", port());
+  m1.takes_peers = m2.takes_peers = true;
+  m1.links.set_peers({{"m2", m2.at.address}});
+  m2.links.set_peers({{"m1", m1.at.address}});
+  Fleetling agent(loop, certificates, "a1", "a1");
+  agent.links.set_voters({m2.at});
+  ASSERT_TRUE(until([&] { return m1.links.sources().size() == 2; }));
+  EXPECT_EQ(m1.links.sources().at("a1"), std::set<std::string>{"127.0.0.1"});
+}
 
 TEST_F(AgentLinks, AnAgentHasLinksToTwoVotersAndPicksTheThirdWhenOneDies) {
   std::map<std::string, std::unique_ptr<Voter>> voters;

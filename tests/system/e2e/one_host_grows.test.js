@@ -30,6 +30,9 @@ const untilUpServes = (host) => untilHealthy(host, ['chat 127.0.0.1:17800'], `${
 const BOTH = ['chat 10.77.0.1:28101', 'chat 10.77.0.2:8101'];
 const chat = (host, address) => host.run('curl', '-sf', '--noproxy', '*', '--max-time', '60', '--json',
   '{"messages": [{"role": "user", "content": "Hello"}], "max_tokens": 2}', `http://${address}/v1/chat/completions`);
+const reaches = (host, address) =>
+  host.run('curl', '-sf', '--noproxy', '*', '--connect-timeout', '2', `http://${address}/health`).then(() => true, () => false);
+const untilShutOut = (host, address) => eventually(async () => assert.ok(!await reaches(host, address)), WAIT_MS);
 
 async function refuses({ gpu1 }) {
   addFiles(`/proc/${gpu1.pid}/root`, { ...userManagerFiles, 'var/lib/systemd/linger/anna': '' });
@@ -70,7 +73,7 @@ async function adopts({ gpu1, gpu2 }) {
   await assert.rejects(gpu1.sh(`${ANNA} fettle --name chat incidents`), /exit 3.*chat-gpu1.*SIGKILL.*into a cluster.*STORED/s);
   assert.strictEqual(await gpu1.sh('ps -o user= -p $(systemctl show -p MainPID --value chat-engine)'), 'anna\n');
   assert.match(await gpu1.sh('fettle run note --node chat-gpu1'), /succeeded/);
-  await gpu2.sh(join);
+  assert.doesNotMatch(await gpu2.sh(join), /No response came/);
   await untilHealthy(gpu1, BOTH);
   assert.match(await chat(gpu2, '10.77.0.1:28101'), /choices/);
   await gpu1.sh('fettle stop chat-gpu1 && ! systemctl is-active chat-engine');
@@ -84,6 +87,7 @@ async function healsAfterReboot({ gpu1 }) {
   await gpu1.reboot();
   await gpu1.sh('ip link add own type veth peer name other && ip address add 10.77.0.1/32 dev own && ip link set own up && systemctl restart fettled');
   await untilServing(gpu1, 8101);
+  assert.match(await gpu1.sh('nft list table inet fettle_engines'), /28101.*10\.77\.0\.2/s);
   for (const signal of ['KILL', 'STOP']) {
     await eventually(async () => assert.match(await gpu1.sh('fettle nodes'), /chat-gpu1.*healthy/), WAIT_MS);
     const pid = await gpu1.sh('systemctl show -p MainPID --value chat-engine');
@@ -107,8 +111,27 @@ async function growsInPlace({ gpu3, gpu4 }) {
   assert.strictEqual(await gpu3.sh(`stat -c %a ${SPEC}`), '600\n');
   assert.match(await chat(gpu4, '10.77.0.3:28101'), /choices/);
   assert.match(await chat(gpu4, '10.77.0.3:8101'), /choices/);
+}
+
+async function admitsOnlyMembers({ gpu1: stranger, gpu3, gpu4 }) {
+  const ENGINE_AT = '10.77.0.3:28101';
+  assert.ok(await reaches(stranger, '10.77.0.3:8101'));
+  assert.ok(!await reaches(stranger, ENGINE_AT));
+  await gpu3.sh('nft flush ruleset');
+  await untilShutOut(stranger, ENGINE_AT);
+  assert.ok(await reaches(gpu4, ENGINE_AT));
+
+  await gpu3.sh('systemctl stop fettled && nft flush ruleset && systemctl restart vllm@8101');
+  await untilServing(gpu3, 28101);
+  assert.deepStrictEqual([await reaches(stranger, ENGINE_AT), await reaches(gpu4, ENGINE_AT)], [false, true], 'without fettled');
+  await gpu3.sh('systemctl start fettled');
+
+  await gpu4.sh('systemctl stop fettled');
+  await eventually(() => gpu3.sh('fettle member remove gpu4'), WAIT_MS);
+  await untilShutOut(gpu4, ENGINE_AT);
   await gpu3.sh('fettle uninstall --yes');
   await untilServing(gpu3, 8101);
+  assert.doesNotMatch(await gpu3.sh('nft list tables'), /fettle/);
 }
 
 test('one host grows', { timeout: 900000, skip: skipWithoutRoot(__filename) }, (t) =>
@@ -132,6 +155,7 @@ test('one host grows', { timeout: 900000, skip: skipWithoutRoot(__filename) }, (
     await story('`fettle up` gets an engine back that does not serve as a unit', takesBack);
     await story('the engine keeps its user, playbook and history, and gets a second node', adopts);
     await story('a host that was set up in place grows too', growsInPlace);
+    await story("only members reach a moved engine's port", admitsOnlyMembers);
     await story('a crash and a hang are healed after a reboot', healsAfterReboot);
     await story("the package's removal leaves the engine at its clients' address", givesBack);
   }),
