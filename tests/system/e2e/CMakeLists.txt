@@ -32,7 +32,7 @@ set(slow agents alertmanager_restart compaction containers cut_off director_faul
   divert_group drift files gateway_timeouts late_reply leases limping litellm_plugin long_response nginx_host no_leader one_slot
   other_balancers package page playbook_tests process real_engines receiver_faults restart setup_podman
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs ways)
-list(APPEND slow gateway_engines gateway_no_harm gateway_unit trial_gateway)
+list(APPEND slow disk_faults gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived log_sources one_host_grows second_month two_boxes up_engines up_month up_trial up_unattended up_web_ui)
 list(APPEND slow adopted_start compose_in_place gateway_real_routing own_servers setup_compose setup_in_place stop_and_logs)
 
@@ -66,6 +66,7 @@ function(quick_part name pattern)
 endfunction()
 quick_part(agents "^a dead agent is committed as lost")
 quick_part(containers "^a standby takes over")
+quick_part(disk_faults "^on a full disk|^a member starts|^a damaged|disk that is full")
 quick_part(files "^(a reload applies the files|with several voters a reload)")
 quick_part(own_servers "^fastapi: it says")
 quick_part(page "^a viewer signs in")
