@@ -56,12 +56,12 @@ async function work(head) {
   await meetHead(head, readWeights, () => !device.state().hung && !isStopped(Number(core.pid)) && (compute(), true));
 }
 
-/** @param {string} host @param {number} port @param {boolean} hasWorker */
-async function serve(host, port, hasWorker) {
+/** @param {string} host @param {number} port @param {boolean} hasWorker @param {string} [key] */
+async function serve(host, port, hasWorker, key) {
   const core = startCore('VLLM::EngineCore');
   let [state, waits] = [device.state(), false];
   const { step, prefill, load } = state;
-  const server = new Engine({ host, machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
+  const server = new Engine({ host, key, machine: { step, prefill, chunk: 2048, slots: ENGINES.vllm.slots, kv: 500_000 } });
   const follow = () => {
     server.speed = 1 / state.slowdown;
     const stands = state.hung || waits || isStopped(Number(core.pid));
@@ -92,8 +92,8 @@ async function serve(host, port, hasWorker) {
 const text = /** @type {const} */ ({ type: 'string' });
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { host: text, port: text, nnodes: text, 'node-rank': text, 'master-addr': text, headless: { type: 'boolean' } },
+  options: { host: text, port: text, 'api-key': text, nnodes: text, 'node-rank': text, 'master-addr': text, headless: { type: 'boolean' } },
 });
 if (positionals[0] === 'core') runCore(positionals[1]);
 else if (flags.headless) work(String(flags['master-addr']));
-else serve(String(flags.host), Number(flags.port), flags.nnodes === '2');
+else serve(String(flags.host), Number(flags.port), flags.nnodes === '2', flags['api-key']);

@@ -34,13 +34,13 @@ set(slow agents alertmanager_restart compaction containers cut_off director_faul
   soak systemd trained_models trial_nginx tutorial tutorial_containers wan warning_signs ways)
 list(APPEND slow disk_faults gateway_engines gateway_no_harm gateway_unit trial_gateway)
 list(APPEND slow keepalived log_sources one_host_grows second_month two_boxes up_engines up_month up_trial up_unattended up_web_ui)
-list(APPEND slow adopted_start compose_in_place gateway_real_routing own_servers setup_compose setup_in_place stop_and_logs)
+list(APPEND slow adopted_start compose_in_place gateway_real_routing own_servers same_host setup_compose setup_in_place stop_and_logs)
 
 foreach(story ${stories})
   get_filename_component(name ${story} NAME_WE)
   # A sanitizer keeps freed memory, which is what the soak measures, its runtime does not start in the
   # service's sandbox, and it must come before anything preloaded.
-  if(FETTLE_SANITIZE AND name MATCHES "^(adopted_start|compose_in_place|containers|cookbook|gateway_unit|heal|log_sources|nginx_host|one_host_grows|one_slot|process|proxy|restart|second_host|second_month|setup_haproxy|setup_compose|setup_in_place|setup_podman|soak|stop_and_logs|systemd|package|limping|sandbox|two_boxes|unit_kinds|up_month|up_trial|upgrade|ways|tutorial.*)$")
+  if(FETTLE_SANITIZE AND name MATCHES "^(adopted_start|compose_in_place|containers|cookbook|gateway_unit|heal|log_sources|nginx_host|one_host_grows|one_slot|process|proxy|restart|same_host|second_host|second_month|setup_haproxy|setup_compose|setup_in_place|setup_podman|soak|stop_and_logs|systemd|package|limping|sandbox|two_boxes|unit_kinds|up_month|up_trial|upgrade|ways|tutorial.*)$")
     continue()
   endif()
   set(alone "")
@@ -72,6 +72,7 @@ quick_part(own_servers "^fastapi: it says")
 quick_part(page "^a viewer signs in")
 quick_part(playbook_tests "^a test that fails says")
 quick_part(restart "^an operator's restart")
+quick_part(same_host "^without Docker")
 quick_part(two_boxes "^an agent's operator")
 quick_part(up_trial "^a new command")
 quick_part(up_unattended "^a stop outlasts|^failing starts|^two names|^status hides|^uninstall|^a new model|^a script|^no restart|^a removed folder")
@@ -110,6 +111,7 @@ fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT ST
 fettle_slow(e2e_killed_moments_repair)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
   set_tests_properties(e2e_second_month e2e_tutorial e2e_tutorial_containers e2e_ways PROPERTIES TIMEOUT 3000)
+  set_tests_properties(e2e_same_host PROPERTIES TIMEOUT 7200) # six pairs of hosts, two at a time
 endif()
 set_tests_properties(e2e_gateway_engines e2e_up_engines PROPERTIES TIMEOUT 3000) # three engines, one after another
 fettle_slow(fettle-slow-sync)
