@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/client/tables.h"
 #include "cli/commands/commands.h"
+#include "core/health/users_text.h"
 
 namespace fettle::cli {
 namespace {
@@ -198,6 +199,23 @@ void tell_evidence(const std::string& name, const std::string& text) {
   print_line();
 }
 
+/// A report is made for sharing.
+void print_all_evidence(const ordered_json& incident) {
+  const ordered_json evidence = incident.value("evidence", ordered_json::object());
+  if (!evidence.empty()) print_line("## Evidence\n");
+  std::vector<std::string> withheld;
+  for (const auto& [name, text] : evidence.items()) {
+    if (core::may_hold_users_text(name) && !incident.value("quote_logs", false)) {
+      withheld.push_back(plain(name));
+    } else {
+      tell_evidence(name, text.get<std::string>());
+    }
+  }
+  if (withheld.empty()) return;
+  print_line("Left out, because it may hold a user's text: " + joined(withheld) +
+             ". To read it: `fettle incidents " + cell(incident["id"]) + "`.");
+}
+
 }  // namespace
 
 int post_mortem(const Common& common, const std::string& id) {
@@ -212,6 +230,7 @@ int post_mortem(const Common& common, const std::string& id) {
   print_line();
   print_line(plain(one["reason"]));
   print_line();
+  if (!one.value("cause", "").empty()) print_line(plain(one["cause"]) + "\n");
   tell_figures(one);
   draw_phases(one);
   draw_users(one.value("users", ordered_json::array()));
@@ -233,9 +252,7 @@ int post_mortem(const Common& common, const std::string& id) {
   if (!one["votes"].empty()) print_line();
   if (!one["runs"].empty()) print_line("## What Fettle did\n");
   for (const ordered_json& run : one["runs"]) tell_run(client, run);
-  const ordered_json evidence = one.value("evidence", ordered_json::object());
-  if (!evidence.empty()) print_line("## Evidence\n");
-  for (const auto& [name, text] : evidence.items()) tell_evidence(name, text.get<std::string>());
+  print_all_evidence(one);
   return 0;
 }
 

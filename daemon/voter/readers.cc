@@ -7,6 +7,8 @@
 
 #include "api/questions.h"
 #include "api/routes/kv_routes.h"
+#include "core/health/users_text.h"
+#include "core/state/codec.h"
 #include "core/state/snapshot_file.h"
 #include "daemon/common/overload.h"
 #include "group/takeover_copy.h"
@@ -189,12 +191,14 @@ Result<api::Rendered> Readers::stored(const Read& read) const {
     FETTLE_TRY(const api::KvQuery query, api::kv_query_in(asked.question));
     answer.bytes = api::to_bytes(api::look_up(state.kv, query));
   } else if (asked.part == Part::File) {
+    core::State kept = state;
+    if (!core::quotes_logs(state.spec)) core::remove_users_text(kept);
     answer.bytes = core::write_snapshot_file({.cluster = state.cluster,
                                               .generation = state.generation,
                                               .level = state.level,
                                               .index = state.applied,
                                               .taken = io::Loop::wall_now(),
-                                              .state = engine_.save()});
+                                              .state = encode(kept)});
   } else if (asked.part == Part::TakeoverCopy) {
     if (!group::gets_takeover_copy(state, read.agent, sees_secrets(read))) {
       return fail(Code::NotFound, "this agent gets no copy");

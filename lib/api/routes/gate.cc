@@ -14,7 +14,8 @@ Visitor identify(const core::Rights& rights, const Credentials& shown, core::Wal
     return token == nullptr ? Visitor{} : Visitor{token->name, token->role, token->joins};
   }
   if (shown.way == Credentials::Way::Socket) return {shown.user, shown.owner ? Admin : Operator};
-  if (shown.way == Credentials::Way::Loopback) return {"", rights.guarded ? None : Viewer};
+  if (shown.way == Credentials::Way::Loopback)
+    return {"", shown.is_own_user && !rights.guarded ? Viewer : None};
   const io::PeerNames& certificate = shown.certificate;
   const bool valid = now < certificate.until && !rights.revoked.contains(certificate.key);
   return valid && io::holder_of(certificate) ? Visitor{certificate.dns, Viewer} : Visitor{};
@@ -86,6 +87,11 @@ std::optional<Denial> deny(const Credentials& shown, const Visitor& visitor,
     return Denial{
         403, "read_only",
         "without a token this listener only shows the state. Use the local socket, or run: " + how};
+  }
+  if (shown.way == Credentials::Way::Loopback && shown.token.empty() && !shown.is_own_user) {
+    return Denial{
+        401, "unauthorized",
+        "any user but root and Fettle's own user or group needs a token. To make one: " + how};
   }
   return Denial{401, "unauthorized",
                 shown.token.empty()

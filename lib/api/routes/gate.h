@@ -18,6 +18,7 @@ struct Credentials {
   bool owner = false;  // that user is root, or runs the daemon
   std::string token;   // its hash
   io::PeerNames certificate;
+  bool is_own_user = false;  // on loopback (server/own_users.h)
 };
 
 struct Visitor {

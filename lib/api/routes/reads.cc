@@ -21,6 +21,7 @@
 #include "api/views/slo_views.h"
 #include "api/views/views.h"
 #include "core/driver/lessons.h"
+#include "core/health/users_text.h"
 #include "core/paging/cause_text.h"
 
 namespace fettle::api {
@@ -89,6 +90,7 @@ Result<ordered_json> one_thing(const Reading& reading, const std::string& kind,
       view["lessons"] = core::lessons(state, found->second);
       view["users"] = users_around(state, found->second);
       add_explanations(view, state, found->second);
+      view["quote_logs"] = core::quotes_logs(state.spec);
       if (whole) view["evidence"] = reading.secrets ? found->second.evidence : core::Texts();
       return view;
     }

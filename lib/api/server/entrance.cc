@@ -2,6 +2,7 @@
 #include "api/server/http.h"
 #include "api/server/incoming.h"
 #include "base/text.h"
+#include "io/host/loopback_peer.h"
 
 namespace fettle::api {
 
@@ -12,6 +13,15 @@ bool Server::Http::takes(lws* listener, int socket) {
 }
 
 /// Names the visitor. Answers the refusal, if there is one.
+void Server::Http::identify_peer(lws* connection, Request& request) {
+  Credentials& shown = request.shown;
+  if (shown.way != Credentials::Way::Loopback || !shown.token.empty() ||
+      role_needed(request.method, request.path) == core::ApiRole::None)
+    return;
+  const auto user = io::loopback_peer_user(lws_get_socket_fd(connection));
+  shown.is_own_user = user && own_users.include(*user);
+}
+
 std::optional<Response> Server::Http::admit(Request& request) {
   if (!config.takes_certificates || !backend.was_ready()) request.shown.certificate = {};
   request.visitor = identify(rights, request.shown, io::Loop::wall_now());

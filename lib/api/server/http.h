@@ -18,6 +18,7 @@
 #include "api/server/arrivals.h"
 #include "api/server/events.h"
 #include "api/server/kv_changes.h"
+#include "api/server/own_users.h"
 #include "api/server/server.h"
 #include "io/loop/timer.h"
 
@@ -80,6 +81,7 @@ struct Server::Http {
   core::Rights rights;
   std::shared_ptr<io::TlsContext> tls = config.tls;
   Arrivals arrivals;
+  OwnUsers own_users{loop};
   /// For long answers to `/v1/events?since=`. Clients on the network cannot use up the local one.
   core::TimeShare tcp_replays{10, std::chrono::seconds(1)};
   core::TimeShare local_replays = tcp_replays;
@@ -108,6 +110,7 @@ struct Server::Http {
                       std::size_t size) noexcept;
   int& connections_of(lws* connection);
   bool takes(lws* listener, int socket);
+  void identify_peer(lws* connection, Request& request);
   std::optional<Response> admit(Request& request);
   void end_denied_streams();
   void route_or_repeat(const Request& request, std::function<void(Response)> done);

@@ -190,6 +190,7 @@ int Server::Http::begin(lws* connection, PerConnection& own) {
   Exchange& exchange = exchanges[own.exchange];
   exchange.connection = connection;
   exchange.request = read_head(connection, backend.log_time());
+  identify_peer(connection, exchange.request);
   const Request& request = exchange.request;
   if (auto denial = admit(exchange.request)) {
     exchange.denied = true;

@@ -27,6 +27,20 @@ Result<Account> find_account(const std::string& user) {
   return Account{entry.pw_name, entry.pw_uid, entry.pw_gid, entry.pw_dir};
 }
 
+std::set<uid_t> members_of_group(const std::string& name) {
+  constexpr std::size_t kEntryBytesMax = std::size_t{1} << 18U;
+  std::vector<char> buffer(kEntryBytesMax);
+  group entry{};
+  group* found = nullptr;
+  getgrnam_r(name.c_str(), &entry, buffer.data(), buffer.size(), &found);
+  std::set<uid_t> members;
+  if (found == nullptr) return members;
+  for (char** user = found->gr_mem; *user != nullptr; ++user) {
+    if (const auto account = find_account(*user)) members.insert(account->uid);
+  }
+  return members;
+}
+
 Result<Account> account_to_run(const core::RestartCommand& command) {
   FETTLE_TRY(Account user, find_account(command.user));
   if (geteuid() != 0 && geteuid() != user.uid) {

@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <set>
 #include <string>
 
 #include "base/result.h"
@@ -22,6 +23,9 @@ struct Account {
 
 /// `user`: a login name or a numeric ID.
 Result<Account> find_account(const std::string& user);
+
+/// The users that the group lists. Empty if there is no such group.
+std::set<uid_t> members_of_group(const std::string& name);
 
 /// The user of the command. It fails if this process could not run the command, or not safely.
 Result<Account> account_to_run(const core::RestartCommand& command);

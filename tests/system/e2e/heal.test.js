@@ -61,7 +61,9 @@ test('what can be mended is restarted once, and nobody is woken', { timeout: 600
         assert.match(report, /^# Incident \d+: chat-a of chat was down/);
         assert.match(report, /^- [\d:.]+ unit.restart on chat-a: succeeded/m);
         assert.match(report, /<svg .*<\/svg>/);
-        assert.match(report, /^```text\n[^`]*ready on 127\.0\.0\.1:8101/m);
+        assert.match(report, /^Left out, because it may hold a user's text: .*log/m);
+        assert.doesNotMatch(report, /ready on/);
+        assert.match(await host.fettle('incidents', String(incident.id)), /ready on 127\.0\.0\.1:8101/);
       });
 
       await t.test('one that hangs and ignores SIGTERM is killed with its whole group', async () => {
