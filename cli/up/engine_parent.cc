@@ -44,7 +44,9 @@ using Ask = core::UnitWork::Ask;
 /// would have waited for it without Fettle.
 constexpr core::Duration kRepairsStopWithin = std::chrono::seconds(90);
 constexpr core::Duration kOperatorsStopWithin = std::chrono::minutes(10);
-constexpr core::Duration kStopIsSlowAfter = std::chrono::seconds(10);
+/// For processes that outlive the engine at an exit. In any other stop they get UnitWork::kStopMin.
+constexpr core::Duration kLeftoversEndWithin = std::chrono::seconds(10);
+constexpr core::Duration kStopIsSlowAfter = std::chrono::seconds(15);
 constexpr core::Duration kTrackerEndsWithin = std::chrono::seconds(5);
 constexpr core::Duration kFailedTrialStopsWithin = std::chrono::seconds(5);
 constexpr core::Duration kTrialCheckEvery = std::chrono::milliseconds(500);
@@ -277,6 +279,9 @@ class EngineParent {
 
   void stop(Then then, core::Duration within) {
     if (!is_stopping()) {
+      awaited_ = {static_cast<pid_t>(facts_.pid)};
+      for (pid_t pid = shared_.listener; pid > 1 && pid != getpid(); pid = io::parent_of(pid))
+        awaited_.push_back(pid);
       within > core::Duration{0} ? signal_descendants(SIGTERM) : kill_engine(true);
       signal_descendants(SIGCONT);
     }
@@ -295,6 +300,12 @@ class EngineParent {
       if (std::cmp_equal(ended, facts_.pid)) main_ended(status);
     }
     if (!is_stopping()) return;
+    const auto has_ended = [](pid_t pid) { return io::parent_of(pid) == 0; };
+    if (std::erase_if(awaited_, has_ended) > 0 && awaited_.empty()) {
+      kill_at_ = std::min(
+          kill_at_,
+          io::Loop::now() + (then_ == Then::Exit ? kLeftoversEndWithin : core::UnitWork::kStopMin));
+    }
     const bool none_is_left = ended < 0;
     if (none_is_left || io::Loop::now() >= kill_at_ + kKilledWithin) return stopped();
     if (io::Loop::now() >= kill_at_) kill_engine(io::Loop::now() < kill_at_ + kTrackerEndsWithin);
@@ -406,6 +417,7 @@ class EngineParent {
   SharedTrial::Phase trial_phase_ = SharedTrial::Phase::None;  // as seen last
   Then then_ = Then::Fail;
   core::Time kill_at_ = core::kNever;  // kNever: no stop is under way
+  std::vector<pid_t> awaited_;  // in a stop: the main process, the listener and those between
   io::Loop loop_;
   EngineOutput output_{loop_, paths_};
   io::Timer sweep_{loop_}, first_start_{loop_}, exit_{loop_}, socket_check_{loop_},
