@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <thread>
 
+#include "cli/commands/systemd_reload.h"
 #include "io/host/process.h"
 #include "io/loop/timer.h"
 
@@ -61,7 +62,7 @@ Status start_service(const Common& common) {
                 "fettled --config /etc/fettle/fettled.yaml");
   }
   unlink(kUninstalledMark);
-  FETTLE_CHECK(run_system_program({"systemctl", "enable", "fettled"}));
+  FETTLE_CHECK(change_boot_start("enable", "fettled"));
   FETTLE_CHECK(run_system_program({"systemctl", "restart", "fettled"}));
   Client client({.socket = common.socket});
   const core::Time latest = io::Loop::now() + kReadyWithin;

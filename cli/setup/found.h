@@ -38,6 +38,7 @@ struct Options {
   bool yes = false;
   bool dry_run = false;
   bool replace = false;
+  bool allows_gpu_loss = false;
   std::string name;
   std::string receiver;
   std::string receiver_kind;

@@ -6,6 +6,7 @@
 #include <cstdio>
 
 #include "cli/commands/service.h"
+#include "cli/commands/systemd_reload.h"
 #include "cli/setup/adopt/adopt.h"
 #include "cli/setup/cluster.h"
 #include "cli/setup/compose/compose_setup.h"
@@ -72,6 +73,17 @@ Status keep_in_place(Options& options) {
   return {};
 }
 
+/// systemd must read a drop-in anew: that of an engine, or that of fettled.
+Status check_gpus_stay(const Options& options, const Plan& plan) {
+  const bool reloads = !plan.moves.empty() || std::ranges::any_of(plan.files, [](const File& file) {
+    return file.path == kDropInPath && file.changes();
+  });
+  if (!reloads || options.allows_gpu_loss) return {};
+  return check_reload_keeps_gpus(std::string("Setup needs one, so nothing was written. Stop them "
+                                             "first, or add ") +
+                                 kAllowGpuLoss + " and restart them afterwards.");
+}
+
 Status carry_out(Common common, const Options& options, const Plan& plan,
                  Predecessors& predecessors, Words& written) {
   if (!plan.obstacle.empty()) return fail(Code::Conflict, "Nothing was written. " + plan.obstacle);
@@ -85,6 +97,7 @@ Status carry_out(Common common, const Options& options, const Plan& plan,
       std::ranges::any_of(plan.moves, &UnitMove::changes) ||
       (gateway && !run_system_program({"systemctl", "--quiet", "is-active", kGatewayUnit}));
   if (!changes && client.get_text("/readyz")) return {};
+  FETTLE_CHECK(check_gpus_stay(options, plan));
   if (!options.yes) {
     const bool restarts = std::ranges::any_of(plan.moves, &UnitMove::restarts);
     const std::string what = plan.connection ? "Make these changes"

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "cli/commands/service.h"
+#include "cli/commands/systemd_reload.h"
 #include "cli/setup/cluster.h"
 #include "cli/setup/look.h"
 #include "cli/setup/named_servers.h"
@@ -85,7 +86,8 @@ Status start_gateway() {
                 "systemd does not run on this host. Start both programs yourself: fettle-gateway, "
                 "and fettled --config /etc/fettle/fettled.yaml");
   }
-  FETTLE_CHECK(run_system_program({"systemctl", "enable", "--now", kGatewayUnit}));
+  FETTLE_CHECK(change_boot_start("enable", kGatewayUnit));
+  FETTLE_CHECK(run_system_program({"systemctl", "start", kGatewayUnit}));
   return {};
 }
 

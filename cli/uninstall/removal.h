@@ -20,6 +20,7 @@ struct Step {
 struct Removal {
   std::vector<Step> steps;
   setup::Words notes;  // what is left to the operator, each with its command
+  bool reloads_systemd = false;  // that of the system
 };
 
 // user_engines.cc

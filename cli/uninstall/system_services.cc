@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/commands/release.h"
 #include "cli/commands/service.h"
+#include "cli/commands/systemd_reload.h"
 #include "cli/setup/found.h"
 #include "cli/setup/look.h"
 #include "cli/setup/unit/find_units.h"
@@ -25,14 +26,11 @@ bool is_in_use(const std::string& unit) {
          run_system_program({"systemctl", "--quiet", "is-enabled", unit});
 }
 
-/// It avoids a reload of systemd, which can take GPUs from containers.
 Step stop_step(const std::string& unit, bool disables) {
   return {(disables ? "Stop and disable " : "Stop ") + unit, [=]() -> Status {
             if (exists("/run/systemd/system"))
               FETTLE_CHECK(run_system_program({"systemctl", "stop", unit}));
-            if (disables)
-              FETTLE_CHECK(run_system_program({"systemctl", "--no-reload", "disable", unit}));
-            return {};
+            return disables ? change_boot_start("disable", unit) : Status{};
           }};
 }
 
@@ -85,9 +83,9 @@ void add_system_services(bool package_goes, Removal& removal) {
   if (has_gateway) removal.steps.push_back(stop_step(setup::kGatewayUnit, disables));
   if (!moved.empty()) {
     removal.steps.push_back({"Remove Fettle's drop-in from " + joined(moved) +
-                                 ", and restart each engine at its own address. The "
-                                 "`daemon-reload` can take GPUs from running containers",
+                                 ", and restart each engine at its own address",
                              give_addresses_back});
+    removal.reloads_systemd = true;
   } else if (has_gateway) {
     removal.notes.emplace_back("Send the gateway's clients to the engines' own addresses.");
   }

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "cli/commands/systemd_reload.h"
 #include "cli/setup/override/override_removal.h"
 #include "cli/setup/steps.h"
 #include "cli/uninstall/removal.h"
@@ -89,6 +90,12 @@ Status remove_fettle(const Common& common, const Options& options) {
   Status done;
   if (!steps.empty() && !options.dry_run) {
     std::fflush(stdout);
+    if (removal.reloads_systemd && !options.allows_gpu_loss) {
+      FETTLE_CHECK(check_reload_keeps_gpus(
+          std::string("Moving an engine back needs one, so nothing was changed. Stop them first, "
+                      "or run `fettle uninstall ") +
+          kAllowGpuLoss + "` and restart them afterwards."));
+    }
     if (!options.yes && !options.package)
       FETTLE_CHECK(setup::ask_operator(common, "Uninstall?", "--yes"));
     done = run_steps(removal.steps);

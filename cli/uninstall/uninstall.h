@@ -14,9 +14,11 @@ struct Options {
   bool yes = false;
   bool dry_run = false;
   bool package = false;
+  bool allows_gpu_loss = false;
 };
 
-/// Exit code 1: a step failed, and the others were done; 4: fettled still runs, or no such name.
+/// Exit code 1: a step failed, and the others were done. 4: fettled still runs, there is no such
+/// name, or containers would lose their GPUs.
 int run(const Common& common, const Options& options);
 
 }  // namespace fettle::cli::uninstall

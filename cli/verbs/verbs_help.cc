@@ -27,7 +27,7 @@ constexpr HelpSection kAllSections[] = {
     {"Control repairs", "runs run approve cancel retry resume freeze unfreeze test"},
     {"Roll out and rehearse", "rollout drill"},
     {"Manage the cluster and access", "members member takeover snapshot token cert audit init kv"},
-    {"Manage this host", "uninstall release check-reload completion"}};
+    {"Manage this host", "uninstall release check-reload reload-systemd completion"}};
 
 /// Each one is shown by the command and the subcommand that it begins with.
 constexpr const char* kHelpExamples[] = {

@@ -1,5 +1,6 @@
 // The verbs that belong to the installation on this host, and need no daemon.
 #include "cli/commands/check_reload.h"
+#include "cli/commands/systemd_reload.h"
 #include "cli/uninstall/uninstall.h"
 #include "cli/verbs/verbs.h"
 #include "manual/describe.h"
@@ -14,6 +15,7 @@ void add_uninstall(CLI::App& app, Chosen& chosen) {
       ->type_name("NAME");
   command->add_flag("--yes", options->yes, "do not ask");
   command->add_flag("--dry-run", options->dry_run, "only show the changes");
+  command->add_flag(kAllowGpuLoss, options->allows_gpu_loss, kAllowGpuLossHelp);
   command->add_flag("--package", options->package,
                     "for the package's removal: do not ask, and leave users' engines running");
   command->callback([&chosen, options] {
@@ -51,6 +53,14 @@ void add_check_reload(CLI::App& app, Chosen& chosen) {
   command->callback([&chosen, config] {
     chosen.act = [&chosen, config] { return tell(chosen.common, check_reload(*config)); };
   });
+  app.add_subcommand("reload-systemd",
+                     "`systemctl daemon-reload`, unless that takes the GPUs from containers")
+      ->callback([&chosen] {
+        chosen.act = [] {
+          const Status done = reload_systemd_if_harmless();
+          return done ? 0 : say(done.error());
+        };
+      });
 }
 
 void add_manuals(CLI::App& app, Chosen& chosen) {

@@ -1,6 +1,7 @@
 // The verb `fettle setup`.
 #include <memory>
 
+#include "cli/commands/systemd_reload.h"
 #include "cli/setup/plan.h"
 #include "cli/setup/setup.h"
 #include "cli/verbs/verbs.h"
@@ -51,6 +52,7 @@ void add_setup(CLI::App& app, Chosen& chosen) {
                  "show the proposal with its files, and change nothing");
   add_verbose(*verb, chosen, "also show all findings, the files, and a simulated crash");
   verb->add_flag("--replace", options->replace, "replace files that differ; keeps a copy of each");
+  verb->add_flag(kAllowGpuLoss, options->allows_gpu_loss, kAllowGpuLossHelp);
   verb->add_flag("--observe", options->observe,
                  "write `mode: observe`: Fettle only alerts, and records what it would do");
   verb->add_flag("--with-ray", options->with_ray,

@@ -1,5 +1,6 @@
 // The verbs that show the state, and those about the spec.
 #include "cli/client/tables.h"
+#include "cli/commands/container_checks.h"
 #include "cli/commands/requests.h"
 #include "cli/setup/running_haproxy.h"
 #include "cli/setup/unit/find_units.h"
@@ -118,6 +119,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
         if (adapt_checks_to_up(chosen.common.socket, checks)) return;
         setup::add_haproxy_checks(checks);
         setup::add_unit_checks(checks);
+        add_container_checks(chosen.common, checks);
       });
     };
   });
