@@ -21,7 +21,9 @@ namespace {
 using setup::shell_word;
 
 std::string plain_command(const up::PlainEngine& plain) {
-  return "cd " + shell_word(plain.folder) + " && " + up::shown_command(plain.command, "");
+  constexpr std::size_t kBytesMax = 65536;
+  return "cd " + shell_word(plain.folder) + " && " +
+         up::shown_command(plain.command, "", kBytesMax);
 }
 
 std::string plain_unit_note(const std::string& name) {
@@ -93,14 +95,17 @@ void add_own_engines(const std::string& name, Removal& removal) {
     const up::Paths& paths = engine.paths;
     if (!name.empty() && paths.name != name) continue;
     removal.steps.push_back({"Stop the engine " + paths.name + ", and remove " +
-                                 up::unit_of_name(paths.name) + ". Its history stays in " +
-                                 paths.home(),
+                                 up::unit_of_name(paths.name) +
+                                 " and its stored variables. Its history stays in " + paths.home(),
                              [engine] { return up::uninstall(engine); }});
     if (!engine.plain) continue;
-    removal.notes.push_back("Start " + paths.name + " without Fettle: sh " +
-                            shell_word(paths.plain_script()));
-    removal.notes.push_back("That script sets the installed variables, and runs: " +
-                            plain_command(*engine.plain));
+    removal.notes.push_back("Start " + paths.name +
+                            " without Fettle: " + plain_command(*engine.plain));
+    setup::Words names;
+    for (const auto& [variable, value] : engine.plain->environment) names.push_back(variable);
+    if (!names.empty())
+      removal.notes.push_back("First set those of its variables that it needs: " +
+                              joined(names, " "));
   }
   const bool removes_all =
       name.empty() ? !engines.empty() : engines.size() == 1 && engines[0].paths.name == name;

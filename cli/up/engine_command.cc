@@ -70,8 +70,8 @@ bool may_be_gpu(const std::string& path) {
   return parts.size() > 1 && parts[0] == "dev" && !setup::has(others, parts[1]);
 }
 
-std::string shown_command(const setup::Words& command, const std::string& api_key) {
-  constexpr std::size_t kShownBytesMax = 400;
+std::string shown_command(const setup::Words& command, const std::string& api_key,
+                          std::size_t bytes_max) {
   setup::Words shown;
   bool follows_secret_flag = false;  // vLLM's --api-key takes several values
   for (const std::string& word : command) {
@@ -82,7 +82,7 @@ std::string shown_command(const setup::Words& command, const std::string& api_ke
         (follows_secret_flag && !is_flag) || (!api_key.empty() && word.contains(api_key));
     shown.push_back(is_secret ? "***" : setup::shell_word(word));
   }
-  return first_words(core::without_confidences(joined(shown, " ")), kShownBytesMax);
+  return first_words(core::without_confidences(joined(shown, " ")), bytes_max);
 }
 
 std::vector<core::Address> addresses_to_ask(const std::vector<setup::Listener>& listeners) {

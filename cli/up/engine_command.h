@@ -28,7 +28,8 @@ std::string gpu_error_in(const std::string& line);
 bool may_be_gpu(const std::string& path);
 
 /// For anybody to read: without keys and tokens, and of a bounded length.
-std::string shown_command(const setup::Words& command, const std::string& api_key);
+std::string shown_command(const setup::Words& command, const std::string& api_key,
+                          std::size_t bytes_max = 400);
 
 /// Where to ask for the engine, the likeliest first. `listeners` are those of its processes. Stray
 /// bytes can crash a job at the ports of NCCL or torch.distributed, so those are left out.

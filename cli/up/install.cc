@@ -1,8 +1,10 @@
 #include "cli/up/install.h"
 
 #include <grp.h>
+#include <linux/magic.h>
 #include <pwd.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 
 #include <cstdio>
 #include <filesystem>
@@ -160,12 +162,53 @@ Status try_ports(const Options& options, Settings& settings) {
   return runs ? Status{} : claim_fixed_ports(claims, settings);
 }
 
+bool is_emptied_at_boot(const std::filesystem::path& folder) {
+  std::error_code ignored;  // a missing folder is in none of them
+  const std::string real = std::filesystem::canonical(folder, ignored).string() + "/";
+  struct statfs mount{};
+  const bool is_in_memory = statfs(real.c_str(), &mount) == 0 && mount.f_type == TMPFS_MAGIC;
+  return real.starts_with("/tmp/") ||
+         (is_in_memory && (real.starts_with("/run/") || real.starts_with("/dev/shm/")));
+}
+
+/// As execvp finds it. Empty: it does not.
+std::filesystem::path path_of_program(const std::string& program) {
+  if (program.contains('/')) return program;
+  const char* path = std::getenv("PATH");
+  for (const std::string& folder : setup::split(path != nullptr ? path : "", ":")) {
+    if (access((folder + "/" + program).c_str(), X_OK) == 0) return folder + "/" + program;
+  }
+  return {};
+}
+
+/// The first argument counts too, because it may be an interpreter's script.
+Status check_programs_outlast_boot(const setup::Words& command) {
+  std::error_code ignored;  // a missing file is left to the start
+  std::vector<std::filesystem::path> files{
+      std::filesystem::read_symlink("/proc/self/exe", ignored)};
+  if (!command.empty()) files.push_back(path_of_program(command.front()));
+  if (command.size() > 1) files.emplace_back(command[1]);
+  for (const std::filesystem::path& file : files) {
+    if (!std::filesystem::is_regular_file(file, ignored)) continue;
+    // Both a link and its target are needed.
+    for (const std::filesystem::path& one :
+         {std::filesystem::absolute(file, ignored), std::filesystem::canonical(file, ignored)}) {
+      if (!is_emptied_at_boot(one.parent_path())) continue;
+      return fail(Code::Invalid, printable(one.lexically_normal().string()) +
+                                     " is in a folder that a reboot empties, so the engine would "
+                                     "not start again. Move it, such as into your home folder.");
+    }
+  }
+  return {};
+}
+
 /// Checks what can be checked without a start. It sets the variables in this process.
 Result<Settings> checked_settings(const Installation& installation) {
   const Options& options = installation.options;
   for (const std::string& name : options.drop) unsetenv(name.c_str());
   for (const auto& [name, value] : installation.environment) setenv(name.c_str(), value.c_str(), 1);
   FETTLE_TRY(Settings settings, settings_of(options));
+  FETTLE_CHECK(check_programs_outlast_boot(options.after_dashes));
   FETTLE_CHECK(read_named_files(options, "", settings));
   FETTLE_CHECK(try_ports(options, settings));
   return settings;
@@ -368,17 +411,20 @@ std::vector<InstalledEngine> installed_engines() {
 Status uninstall(const InstalledEngine& engine) {
   const std::string unit = unit_of_name(engine.paths.name);
   const std::filesystem::path file = unit_file(engine.paths.name);
-  if (engine.plain) FETTLE_CHECK(write_script(engine.paths, *engine.plain));
   // Without the user's systemd nothing runs, and the files are all that is left.
   const auto stopped = user_systemctl({"stop", unit});
   if (!stopped && holder_of(engine.paths)) return std::unexpected(stopped.error());
   std::vector files{file.parent_path() / "default.target.wants" / unit, file};
-  files.emplace_back(engine.paths.stopped());
-  files.emplace_back(Paths{engine.paths.home(), engine.paths.name}.stopped());
-  if (engine.plain) files.emplace_back(engine.paths.installation());
+  const bool runs_by_hand = holder_of(engine.paths).has_value();
+  for (const Paths& paths : {engine.paths, Paths{engine.paths.home(), engine.paths.name}}) {
+    if (!runs_by_hand) files.emplace_back(paths.run());
+    files.insert(files.end(),
+                 {paths.stopped(), paths.record(), paths.next_trial(), paths.plain_script()});
+  }
+  files.emplace_back(engine.paths.installation());  // last, so that a failure can be repeated
   for (const std::filesystem::path& one : files) {
     std::error_code failed;
-    std::filesystem::remove(one, failed);
+    std::filesystem::remove_all(one, failed);
     if (failed) return fail(Code::Io, one.string() + " cannot be removed: " + failed.message());
   }
   std::ignore = user_systemctl({"reset-failed", unit});

@@ -33,7 +33,7 @@ struct InstalledEngine {
 /// Of this user, sorted by name.
 std::vector<InstalledEngine> installed_engines();
 
-/// Stops and removes the unit. It keeps the history and Paths::plain_script(). It blocks.
+/// Stops and removes the unit. It keeps the history, but no variable or key. It blocks.
 Status uninstall(const InstalledEngine& engine);
 
 }  // namespace fettle::cli::up

@@ -143,6 +143,11 @@ story('two names run side by side, one of them without a gateway', async (user) 
   assert.match(await user.fettle(2, ['up', '--name', '../x', ...SCRIPT]), /is not valid/);
   assert.match(await user.fettle(2, ['up', '--name', 'new']), /Nothing is installed as new/);
   assert.match(await user.fettle(2, ['up', '--install', ...SCRIPT]), /needs --name/);
+  const volatile = fs.mkdtempSync('/dev/shm/fettle-test-');
+  fs.chmodSync(volatile, 0o755);
+  fs.writeFileSync(`${volatile}/serve`, '');
+  assert.match(await user.fettle(2, ['up', '--name', 'new', '--install', '--', 'sh', `${volatile}/serve`])
+      .finally(() => fs.rmSync(volatile, {recursive: true})), /is in a folder that a reboot empties/);
   if (process.getuid() === 0) {
     const {stderr} = spawnSync(
         path.join(user.bin, 'fettle'), ['status', '--name', 'chat'], {env: user.env, encoding: 'utf8'});
@@ -186,7 +191,7 @@ story('status hides no name, beside a `fettle up` without one', async (user) => 
   assert.doesNotMatch(await user.fettle(0, ['nodes']), /chat/);
 });
 
-story('uninstall leaves a private script that runs the plain engine', async (user) => {
+story('uninstall prints the plain command, and leaves no variable or key', async (user) => {
   const folder = path.join(user.env.XDG_STATE_HOME, 'fettle/plain');
   const {uid, gid} = fs.statSync(user.home);
   fs.mkdirSync(folder, {recursive: true});
@@ -196,15 +201,14 @@ story('uninstall leaves a private script that runs the plain engine', async (use
   fs.writeFileSync(path.join(folder, 'installed.json'), JSON.stringify({
     command: ['sh', '-c', 'echo "$PWD $WORD $0"', '{port}', '--api-key', 'hidden'],
     folder: user.home, environment: {WORD: secret}, in_place: true, listen: '8001'}));
+  for (const file of ['engine.sh', 'engine.json']) fs.writeFileSync(path.join(folder, file), secret);
   Object.assign(user.env, {HOME: user.home, XDG_RUNTIME_DIR: user.home});  // no systemd is there
   const uninstall = ['uninstall', '--name', 'plain'];
   assert.match(await user.fettle(2, uninstall), /Pass --yes/);
   const said = await user.fettle(0, [...uninstall, '--yes']);
-  assert.match(said, /runs: cd .* 8001 --api-key/);
+  assert.match(said, /without Fettle: cd .* 8001 --api-key[^]*needs: WORD/);
   assert.doesNotMatch(said, /hidden|HOME/);
-  const [, script] = /without Fettle: sh (.*)/.exec(said);
-  assert.strictEqual(fs.statSync(script).mode & 0o077, 0);
-  assert.strictEqual(await runToEnd('sh', [script]), `${user.home} ${secret} 8001\n`);
+  assert.deepStrictEqual(fs.readdirSync(folder).filter((file) => !file.endsWith('lock')), []);
   assert.match(await user.fettle(4, uninstall), /Nothing is installed as plain/);
 });
 
