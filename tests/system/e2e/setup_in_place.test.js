@@ -45,8 +45,7 @@ test('setup --in-place moves a unit', { skip: skipWithoutRoot(__filename), timeo
     await untilServing(host, 8000);
   };
   await host.put('/usr/local/bin/vllm', VLLM);
-  // Credentials need shared mounts, which systemd sets up only outside a container.
-  await sh('mount --make-rshared / && chmod 755 /usr/local/bin/vllm && dpkg --force-depends -i /srv/fettle_*.deb');
+  await sh('chmod 755 /usr/local/bin/vllm && dpkg --force-depends -i /srv/fettle_*.deb');
 
   await t.test('a refusal changes nothing', async () => {
     await start(`${START}\nIPAddressAllow=localhost`);
@@ -117,16 +116,34 @@ ProtectSystem=full`);
     assert.strictEqual(await state(), before);
   });
 
-  await t.test("the owner's later command runs, and its new port is reported and then taken", async () => {
-    await host.put(`${UNIT}.d/override.conf`, `[Service]\nExecStartPost=\nExecStart=\n${START.replace('--port 8000', '--later --port 8002')}\n`);
-    await restart(28000);
+  const override = (lines) => host.put(`${UNIT}.d/override.conf`, `[Service]\nExecStartPost=\nExecStart=\n${lines}\n`);
+  const LATER = START.replace('--port 8000', '--later --port 8002');
+
+  await t.test("the owner's later command runs, also from a private file, and the gateway follows its port", async () => {
+    await override(LATER);
+    await sh(`chmod 600 ${UNIT}.d/override.conf`);
+    await restart(8002);
     assert.strictEqual(await sh('cat /tmp/arguments'), '[--later][--host][127.0.0.1][--port][28000]');
-    await untilServing(host, 8000);
-    assert.match(await outcome('fettle doctor'), /chat.service now names the address 0.0.0.0:8002/);
+    assert.deepStrictEqual([await listener(8000), await listener(8002)], [undefined, 'fettle-gateway']);
     assert.match(await outcome(SETUP), /--replace[^]*exit 4/);
     await sh(`${SETUP} --replace`);
     await untilServing(host, 8002);
-    assert.doesNotMatch(await outcome('fettle doctor'), /now names|outdated/);
+  });
+
+  await t.test('after an edit that Fettle cannot follow, the engine runs without it until that is undone', async () => {
+    await override(`${LATER}\nExecStartPre=/bin/sh -c '! ss -Hltn sport = :8002 | grep -q .'`);
+    await sh('systemctl daemon-reload; systemctl start chat');
+    assert.strictEqual(await listener(8002), 'fettle-gateway', 'an edit took effect without a restart');
+    await restart(8002);
+    assert.strictEqual(await listener(28000), undefined);
+    const invocation = await sh('systemctl show -P InvocationID chat');
+    await eventually(async () => assert.match(await outcome('fettle status'), /is not watched[^]*ExecStartPre=/), WITHIN_MS);
+    await eventually(async () => assert.match(await outcome('fettle nodes'), /down +maintenance/), WITHIN_MS);
+    assert.strictEqual(await sh('systemctl show -P InvocationID chat'), invocation);
+    await override(LATER);
+    await restart(8002);
+    assert.strictEqual(await listener(8002), 'fettle-gateway');
+    await eventually(() => sh('fettle status --check'), WITHIN_MS);
   });
 
   await t.test("without Fettle's programs the unit starts at its own address", async () => {
@@ -204,13 +221,11 @@ test('real engines keep their addresses', { skip: skipReal, timeout: 600000 }, (
     await shows('fettle nodes | grep -cw healthy', /^3$/m);
   });
 
-  await t.test("the owner's later key reaches the engine, and the outdated copy is reported", async () => {
-    await sh('sed -i s/s3cret/newer/ /etc/default/llama-chat');
-    await shows('fettle doctor', /llama@chat.service now has another API key/);
-    await sh('systemctl restart llama@chat');
+  await t.test("the owner's later key reaches the engine and the probes", async () => {
+    await sh('sed -i s/s3cret/newer/ /etc/default/llama-chat; systemctl restart llama@chat');
     await serves(8001, 'newer');
-    await sh(`${SETUP} --replace`);
-    assert.doesNotMatch(await sh('fettle doctor || true'), /another API key/);
+    assert.strictEqual(await sh('cat /etc/fettle/secrets/*_unit_key'), 'newer\n');
+    await shows('fettle nodes | grep -cw healthy', /^3$/m);
   });
 
   await t.test('stop, start and logs reach the unit', async () => {
@@ -238,6 +253,6 @@ test('real engines keep their addresses', { skip: skipReal, timeout: 600000 }, (
     await host.reboot();
     await allServe(false, 'newer');
     assert.strictEqual(await ownersFiles(), written);
-    assert.strictEqual(await sh('find /etc/systemd -name zz-fettle.conf'), '');
+    assert.strictEqual(await sh('find /etc/systemd -name zz-fettle.conf -o -name "fettle-follow*"'), '');
   });
 }));
