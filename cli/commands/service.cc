@@ -14,7 +14,7 @@ namespace fettle::cli {
 Result<std::string> run_system_program(std::vector<std::string> argv,
                                        const std::vector<std::string>& environment,
                                        std::size_t output_bytes_max) {
-  constexpr core::Duration kRunMax = std::chrono::minutes(2);
+  constexpr core::Duration kRunMax = std::chrono::minutes(3);  // a unit may stop for two
   const std::string command = "`" + joined(argv, " ") + "`";
   for (const char* folder :
        {"/usr/sbin/", "/usr/bin/", "/bin/", "/usr/local/sbin/", "/usr/local/bin/", "/snap/bin/"}) {

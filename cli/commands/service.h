@@ -20,7 +20,7 @@ Status start_service(const Common& common);
 inline constexpr std::size_t kProgramOutputBytes = 4096;
 
 /// Runs a program of the system's folders, such as {"systemctl", "stop", "fettled"}, for at most
-/// two minutes. Returns its output. An exit code other than 0 is an error.
+/// three minutes. Returns its output. An exit code other than 0 is an error.
 /// `environment`: all of it, as NAME=value.
 Result<std::string> run_system_program(std::vector<std::string> argv,
                                        const std::vector<std::string>& environment = {},

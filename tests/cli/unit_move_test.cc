@@ -81,9 +81,6 @@ TEST(UnitMove, TheGatewayTakesTheAddressAndTheNodeIsOnLoopback) {
   EXPECT_EQ(to_string(plan.spec->services.at(0).nodes.at(0).address), "127.0.0.1:28001");
   EXPECT_EQ(move_of({.drop_in = plan.moves.at(0).drop_in.text}), plan.moves.at(0).move);
   EXPECT_TRUE(joined(plan.notes).contains("will restart"));
-  EXPECT_FALSE(joined(plan.notes).contains("GPUs"));
-  found.containers.emplace_back();
-  EXPECT_TRUE(joined(plan_for(found).notes).contains("can take the GPUs"));
 }
 
 TEST(UnitMove, ThePortMayComeFromAFlagAVariableOrTheDefault) {

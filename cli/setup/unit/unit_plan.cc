@@ -68,7 +68,7 @@ Status take_address(const Found& found, Service& service, std::set<std::uint16_t
   return {};
 }
 
-void add_move_notes(const Found& found, Plan& plan) {
+void add_move_notes(Plan& plan) {
   for (const UnitMove& one : plan.moves) {
     if (!one.restarts) continue;
     plan.notes.push_back(
@@ -79,10 +79,6 @@ void add_move_notes(const Found& found, Plan& plan) {
         one.unit +
         " will see this host's address for all remote clients. X-Forwarded-For has theirs.");
   }
-  if (found.containers.empty() || std::ranges::none_of(plan.moves, &UnitMove::changes)) return;
-  plan.notes.emplace_back(
-      "Setup runs `systemctl daemon-reload`. That can take the GPUs from running containers that "
-      "got them by `--gpus` with systemd's cgroup driver. Restart such a container afterwards.");
 }
 
 }  // namespace
@@ -125,7 +121,7 @@ void take_addresses(const Found& found, Plan& plan) {
   }
   plan.obstacle = joined(obstacles, "\n");
   if (!obstacles.empty()) plan.moves.clear();
-  add_move_notes(found, plan);
+  add_move_notes(plan);
 }
 
 }  // namespace fettle::cli::setup
