@@ -190,6 +190,14 @@ TEST_F(OnAContainer, ARestartIsOrderedOnceAndAwaitsThePort) {
   EXPECT_EQ(orders, Orders{"restart?t=7"});
 }
 
+TEST_F(OnAContainer, WithoutKillAfterItGetsItsOwnStopTimeout) {
+  input.erase("kill_after");
+  container["Config"]["StopTimeout"] = 300;
+  serves();
+  ends_as(TaskState::Done, "container chat started within");
+  EXPECT_EQ(orders, Orders{"restart?t=300"});
+}
+
 TEST_F(OnAContainer, TheProxyOfAPublishedPortIsNotTheEngine) {
   only_proxy = true;
   serves();

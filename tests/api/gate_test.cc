@@ -71,6 +71,19 @@ TEST(Gate, TheGroupOfTheSocketOperatesAndOnlyRootAppliesASpec) {
   EXPECT_EQ(status_for(shown, "POST", "/v1/spec"), 200);
 }
 
+TEST(Gate, OnLoopbackOnlyItsOwnUsersReadWithoutAToken) {
+  const auto passes = [](bool is_own_user, const char* path) {
+    const Credentials shown{.way = Way::Loopback, .is_own_user = is_own_user};
+    return !deny(shown, identify({}, shown, {1000}), "GET", path);
+  };
+  for (const char* path : {"/v1/status", "/v1/requests", "/v1/events"}) {
+    EXPECT_TRUE(passes(true, path)) << path;
+    EXPECT_FALSE(passes(false, path)) << path;
+  }
+  for (const char* path : {"/", "/metrics", "/healthz", "/readyz"})
+    EXPECT_TRUE(passes(false, path)) << path;
+}
+
 TEST(Gate, AMembersCertificateLooksAndRenewsItselfUntilItIsRevoked) {
   Credentials shown{
       .certificate = {.dns = "gpu8", .uri = "fettle://c/agent/gpu8", .until = {2000}}};

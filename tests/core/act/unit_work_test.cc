@@ -96,6 +96,18 @@ TEST(UnitWork, WhatDoesNotStopIsKilledOnce) {
             "vllm.service started within 30 s; it had to be killed after 30 s");
 }
 
+TEST(UnitWork, AStopGetsItsUnitsOwnTimeoutUnlessTheOrderHasOne) {
+  const auto patience = [](Duration kill_after, Duration own) {
+    Story story({.unit = "vllm.service", .kill_after = kill_after});
+    UnitFacts facts = running("a", minutes(10));
+    facts.stop_timeout = own;
+    return story.hears(facts).again - story.now;
+  };
+  EXPECT_EQ(patience(seconds(0), minutes(5)), minutes(5));
+  EXPECT_EQ(patience(seconds(0), seconds(10)), seconds(30));
+  EXPECT_EQ(patience(seconds(5), minutes(5)), seconds(5));
+}
+
 TEST(UnitWork, WhatSomebodyStoppedStaysStoppedUnlessAPersonAsks) {
   UnitFacts stopped = failed("exit code 0");
   stopped.active = "inactive";

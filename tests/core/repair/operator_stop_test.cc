@@ -261,6 +261,35 @@ TEST(OperatorStop, ANodeThatWasDrainedBeforeStaysOut) {
   EXPECT_TRUE(kept_out_by_person(site.node("a")));
 }
 
+TEST(OperatorStop, ASlowStopIsAwaitedAndAlertsOnceAfterFiveMinutes) {
+  Site site(watched());
+  const RunId run{site.tell(command::Stop{.name = "a"}).number};
+  site.works(minutes(4));
+  ASSERT_EQ(site.count(kStopUnit), 1U);
+  EXPECT_FALSE(site.performed.back().input.contains("kill_after"));
+  EXPECT_EQ(site.due_alerts, Names{});
+  site.works(minutes(6));
+  const auto& outbox = site.engine.state().outbox;
+  ASSERT_EQ(outbox.size(), 1U);
+  EXPECT_TRUE(outbox.begin()->second.text.contains("a has not stopped after 5 minutes"));
+  site.dies();
+  site.ends(kStopUnit);
+  EXPECT_EQ(site.engine.state().runs.at(run).state, RunState::Succeeded);
+}
+
+TEST(OperatorStop, OnlyTheStopOfARestartAlertsWhenItIsSlow) {
+  for (const bool has_stopped : {false, true}) {
+    Site site(watched());
+    ASSERT_TRUE(site.tell(command::Restart{.names = {"a"}, .force = true}).ok);
+    site.works(minutes(1));
+    ASSERT_EQ(site.count(kRestartUnit), 1U);
+    if (has_stopped) site.spawns();
+    site.works(minutes(6));
+    const auto is_of_stop = [](const std::string& key) { return key.contains("slow-stop"); };
+    EXPECT_EQ(std::ranges::any_of(site.due_alerts, is_of_stop), !has_stopped);
+  }
+}
+
 TEST(OperatorStop, ItsStepsMeanWhatTheActionsDeclare) {
   Spec spec = unit_spec({"a"});
   spec.playbooks = {

@@ -8,6 +8,7 @@ const path = require('node:path');
 const { test } = require('node:test');
 const { eventually } = require('../../support/js/eventually.js');
 const { LIBRARY, missing } = require('../../support/js/nvml_double.js');
+const { runToEnd } = require('../../support/js/processes.js');
 const { Scene, freePort } = require('../../support/js/scene.js');
 const { AS_USER, LIMIT, User, story } = require('../../support/js/up_user.js');
 
@@ -80,6 +81,15 @@ story('no process outlives a kill of any process above the engine', async (user)
     assert.notStrictEqual((await up.ended()).end, 0);
     await noneLeft(user);
   }
+});
+
+story('an engine that saves its state for 12 s at SIGTERM may finish', async (user) => {
+  const saves = `trap 'sleep 12; echo state is saved; exit' TERM; ${process.execPath} engine.js $1 generic & wait`;
+  const up = await user.up(['--', 'sh', '-c', saves, 'sh', String(await freePort())]);
+  await up.says(/is healthy/);
+  process.kill(up.pid, 'SIGTERM');
+  await up.says(/state is saved/, 60000);
+  assert.strictEqual((await up.ended()).end, 0);
 });
 
 story('a first start says what it waits for, and its failure ends the command', async (user) => {
@@ -249,6 +259,14 @@ story("a user's text that the log and the errors repeat reaches no receiver, and
   const [{ id, diagnosis }] = first.body.incidents;
   assert.strictEqual(diagnosis.error_type, 'ShardError');
   assert.match(await user.fettle(0, ['incidents', String(id)]), /ShardError: cannot split "my Zebra diary/);
+  assert.doesNotMatch(await user.fettle(0, ['incidents', String(id), '--output', 'markdown']), /Zebra|diary/);
+  await user.fettle(0, ['snapshot', 'save', 'saved']);
+  assert.doesNotMatch(fs.readFileSync(path.join(user.home, 'saved'), 'latin1'), /my Zebra/);
+  if (AS_USER.length > 0) {
+    const read = (what) => runToEnd('setpriv', ['--reuid=4711', '--regid=4711', '--clear-groups', 'curl', '-so', '/dev/null',
+      '-w', '%{http_code}', `http://127.0.0.1:${user.uiPort}${what}`]);
+    assert.deepStrictEqual([await read('/v1/requests'), await read('/metrics')], ['401', '200']);
+  }
 });
 
 test('an alert names the process that holds the GPU', { ...LIMIT, skip: missing() }, () => Scene.play(async (scene) => {

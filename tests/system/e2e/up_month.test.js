@@ -139,9 +139,9 @@ async function liveMonth(box, report) {
   }
 
   assert.match(await box.host.run('fettle', 'uninstall'), /alice: fettle-up-chat.service stays/);
-  const [, plain] = /without Fettle: (.*)/.exec(await box.sh(`${/To undo +(.*)/.exec(installed[1])[1]} --yes`));
+  const [, enter, plain] = /without Fettle: (cd \S+) && (.*)/.exec(await box.sh(`${/To undo +(.*)/.exec(installed[1])[1]} --yes`));
   assert.strictEqual(await box.sh('find .config -name "*code*"; pgrep -f "[n]ew.gguf" || true'), '');
-  await box.sh(`cd /; KEY= setsid ${plain} >/dev/null 2>&1 </dev/null &`);
+  await box.sh(`${enter}; setsid ${plain} >/dev/null 2>&1 </dev/null &`);
   await box.responds('code');
   await box.sh(/alice: fettle-up-chat.*To switch now: (.*)/.exec(await box.host.run('dpkg', '-P', 'fettle'))[1]);
   await box.responds('chat');

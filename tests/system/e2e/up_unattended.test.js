@@ -8,7 +8,6 @@ const fs = require('node:fs');
 const path = require('node:path');
 const {setTimeout: pause} = require('node:timers/promises');
 const {eventually} = require('../../support/js/eventually.js');
-const {runToEnd} = require('../../support/js/processes.js');
 const {freePort} = require('../../support/js/scene.js');
 const {WAIT_MS, story} = require('../../support/js/up_user.js');
 

@@ -47,9 +47,10 @@ const OWNERS = {
     // With requests under way, llama.cpp can hang after SIGTERM.
     beforeInstall: `pid=$(cat ${device.MAIN_PID}); kill -KILL -$pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done`,
     upgrade: WAYS.command.install,
-    afterUninstall: (output) => {
+    afterUninstall: (output, launch) => {
       assert.match(output, /Lingering stays on/);
-      return inBackground(/Start chat without Fettle: (.*)/.exec(output)[1]);
+      const [, plain] = /Start chat without Fettle: cd \S+ && (.*)/.exec(output);
+      return inBackground(plain, launch.variables);
     },
   },
   unit: { byRoot: true, start: () => formOf({}).start },

@@ -30,7 +30,7 @@ const EVENTS = {
   },
   async uninstall(box) {
     const output = await box.asOwner('fettle uninstall --yes');
-    await box.asOwner(box.owner.afterUninstall?.(output) ?? '');
+    await box.asOwner(box.owner.afterUninstall?.(output, box.launch) ?? '');
     await box.untilRunning(null);
     await box.untilServed();
   },
