@@ -51,7 +51,8 @@ std::string damaged_databases(const std::string& data_dir, const std::string& fo
 /// More starts than a member can have counted so far: the minutes since 2026.
 std::uint64_t starts_beyond_any_count() {
   constexpr std::int64_t kYear2026Ms = 1'767'225'600'000, kMinuteMs = 60'000;
-  return std::max<std::int64_t>(io::Loop::wall_now().ms - kYear2026Ms, 0) / kMinuteMs;
+  const std::int64_t minutes = (io::Loop::wall_now().ms - kYear2026Ms) / kMinuteMs;
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(minutes, 0));
 }
 
 }  // namespace

@@ -156,9 +156,9 @@ for (const database of ['group.db', 'host.db']) {
         allow: { exec: [program] },
         spec: `playbooks:
   - name: repair
-    match: {service: chat, verdict: [down]}
-    limits: {max_attempts: 1}
-    steps: [{id: run, action: exec.run, with: {argv: [${program}]}}]
+    trigger: {verdict: down}
+    limits: {max_attempts: 1, window: 1h}
+    steps: [{id: run, action: exec.run, timeout: 1m, input: {command: [${program}]}}]
 `,
       });
       await site.untilHealthy();
