@@ -58,9 +58,9 @@ TEST_F(GoodStart, AReplacedModelChangesTheHashOfTheEnginesFlags) {
   argv.push_back(nullptr);
   pid_t pid = 0;
   ASSERT_EQ(posix_spawnp(&pid, "tail", nullptr, nullptr, argv.data(), environ), 0);
-  std::optional<EngineFlags> before;
-  for (int i = 0; i < 10'000 && !(before = read_engine_flags(pid, {})); ++i) usleep(1000);
-  const auto program = [&] { return read_engine_flags(pid, {}).value_or(EngineFlags{}).program; };
+  std::optional<std::uint64_t> before;
+  for (int i = 0; i < 10'000 && !(before = read_program_hash(pid)); ++i) usleep(1000);
+  const auto program = [&] { return read_program_hash(pid).value_or(0); };
   const std::uint64_t first = program();
   EXPECT_EQ(program(), first);
   std::filesystem::last_write_time(

@@ -21,7 +21,7 @@ std::optional<std::uint64_t> read_program_hash(pid_t main) {
   };
   add_date("/exe");
   for (const auto& model : models_of_process(main)) add_date("/root" + model.string());
-  return stable_hash(program + std::to_string(date.time_since_epoch().count()));
+  return stable_hash(program);
 }
 
 }  // namespace fettle::io

@@ -8,8 +8,8 @@
 
 namespace fettle::io {
 
-/// A hash of a process's arguments and of its program's date. Nothing: the process cannot be read.
-/// It can block.
+/// A hash of a process's arguments, and of the dates of its program and its models. Nothing: the
+/// process cannot be read. It can block.
 std::optional<std::uint64_t> read_program_hash(pid_t main);
 
 }  // namespace fettle::io
