@@ -111,7 +111,7 @@ void ActivityReader::add_traffic(const std::vector<TcpConnection>& sockets,
     seen.received = one.received;
     if (activity.ports.contains(one.local_port)) {
       activity.client_bytes += counted;
-      activity.new_clients += is_new && read_bytes_ ? 1 : 0;
+      if (is_new && read_bytes_) ++activity.new_clients;
     } else if (!one.is_local || !activity.ports.contains(one.remote_port)) {
       activity.loaded_bytes += counted;
       seen.asked_at = note_request(one, bytes == 0 ? earlier.asked_at : std::nullopt, activity);
