@@ -107,12 +107,15 @@ void drop_preloading(std::vector<std::string>& environment) {
   });
 }
 
-void report_lost_override(const Settings& settings) {
+bool has_lost_override() {
   struct stat entry{};
   const std::string file = std::string(setup::kCopyMount) + "/" + setup::kOverrideLink;
-  if (stat(file.c_str(), &entry) != 0 || entry.st_nlink != 1) return;
+  return stat(file.c_str(), &entry) == 0 && entry.st_nlink == 1;
+}
+
+void report_lost_override(const Settings& settings) {
   const std::string text =
-      "The container has stopped, and Fettle's override was removed from its project or replaced, "
+      "The container stops, and Fettle's override was removed from its project or replaced, "
       "as by `git clean`. So the engine may come back without Fettle. In the project's folder, "
       "run `fettle setup --in-place && docker compose up -d`.";
   std::fprintf(stderr, "fettle: %s\n", text.c_str());

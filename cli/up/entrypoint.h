@@ -19,7 +19,9 @@ Result<setup::ContainerSettings> enter_container(Options& options);
 /// them.
 void drop_preloading(std::vector<std::string>& environment);
 
-/// At the container's end: alerts if its successor may be made without the override.
+/// The file that setup wrote is no longer in the project. False also if that cannot be known.
+bool has_lost_override();
+/// At the container's stop: alerts that its successor may be made without Fettle.
 void report_lost_override(const Settings& settings);
 
 /// As root: lets any user of the container keep a history in the volume.

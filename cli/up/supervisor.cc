@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "cli/up/engine_parent.h"
+#include "cli/up/entrypoint.h"
 #include "cli/up/own_alerts.h"
 #include "cli/up/shared_state.h"
 #include "io/host/proc_files.h"
@@ -75,7 +76,7 @@ class Supervisor {
 
   /// `signals` are blocked.
   int run(const sigset_t& signals, Folder& folder) {
-    while (guard_ != 0 || session_ != 0) {
+    while (guard_ != 0 || session_ != 0 || reporter_ != 0) {
       if (session_ == 0 && !exit_code_ && io::Loop::now() >= session_due_) start_session(signals);
       const timespec second{.tv_sec = 1}, tenth{.tv_nsec = 100'000'000};
       const int number = sigtimedwait(&signals, nullptr, exit_code_ ? &tenth : &second);
@@ -96,17 +97,23 @@ class Supervisor {
   }
 
  private:
-  /// Docker kills the container after `grace`. The engine gets all that requests do not need.
+  /// Docker kills the container after `grace`. The engine gets all that requests do not need. Only
+  /// Docker kills it, since the owner may have raised that time after setup.
   void begin_grace(core::Duration grace) {
     constexpr core::Duration kEnginesShareMax = std::chrono::seconds(10);
     const core::Time now = io::Loop::now();
     cut_requests_at_ = now + grace - std::min(grace / 2, kEnginesShareMax);
-    kill_engine_at_ = now + grace - std::min<core::Duration>(grace / 10, std::chrono::seconds(1));
     std::ignore = io::write_file_atomic(settings_.paths.stopping(), "", kPrivateFile);
+    if (!has_lost_override()) return;
+    const pid_t pid = fork();
+    reporter_ = std::max(pid, 0);
+    if (pid != 0) return;
+    line_.reset();
+    report_lost_override(settings_);
+    std::_Exit(EXIT_SUCCESS);
   }
 
   void keep_grace() {
-    if (io::Loop::now() >= kill_engine_at_) line_.reset();
     if (io::Loop::now() < cut_requests_at_) return;
     cut_requests_at_ = core::kNever;
     if (session_ != 0) kill(session_, SIGTERM);
@@ -142,6 +149,7 @@ class Supervisor {
   void reap() {
     int status = 0;
     for (pid_t ended = 0; (ended = waitpid(-1, &status, WNOHANG)) > 0;) {
+      if (ended == reporter_) reporter_ = 0;
       if (ended == guard_) {
         SharedState::get().set_end("The process above the engine was killed.");
         guard_ = 0;
@@ -157,10 +165,11 @@ class Supervisor {
   const Settings& settings_;
   pid_t guard_;
   pid_t session_ = 0;
+  pid_t reporter_ = 0;   // sends an alert while the container stops
   io::Descriptor line_;  // to the engine's parent
   std::function<int(pid_t)> run_session_;
   core::Time session_due_;
-  core::Time cut_requests_at_ = core::kNever, kill_engine_at_ = core::kNever;
+  core::Time cut_requests_at_ = core::kNever;
   std::optional<int> exit_code_;  // nothing: it is not stopping
 };
 

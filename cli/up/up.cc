@@ -196,7 +196,6 @@ Result<int> serve_with(const Options& options, Settings& settings,
   if (shared.ending == SessionEnd::Other ||
       (shared.ending == SessionEnd::OwnFault && !steps_aside)) {
     alert_of_end(settings);
-    if (settings.container) report_lost_override(settings);
     return code;
   }
   if (shared.ending != SessionEnd::NewAddress)
