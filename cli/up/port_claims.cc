@@ -26,6 +26,12 @@ std::set<std::uint16_t> ports_of_other_names(const std::string& own) {
   return ports;
 }
 
+/// An ordinary bind fails only for an engine's closed connections, which do not stop the gateway.
+bool only_lingers(const core::Address& at) {
+  const auto address = io::parse_numeric(at.host, at.port);
+  return address && io::is_lingering_port(*address);
+}
+
 /// `option`: the one with which the user can choose another address.
 Status claim_port(PortClaims& claims, const core::Address& at, const std::string& option) {
   const int code = claims.claim(at);
@@ -119,7 +125,7 @@ Status claim_fixed_ports(PortClaims& claims, const Settings& settings) {
   if (!settings.in_place) return claim_port(claims, settings.listen, "--listen");
   for (const core::Address& at : settings.in_place->listen) {
     if (try_to_bind(at) == EADDRINUSE) {
-      if (io::is_lingering_port(io::parse_numeric(at.host, at.port).value())) continue;
+      if (only_lingers(at)) continue;
       return fail(Code::Conflict,
                   "Another program listens at " + to_string(at) +
                       ". If that is the engine, stop it first, and disable its own unit.");
@@ -132,6 +138,7 @@ Status claim_fixed_ports(PortClaims& claims, const Settings& settings) {
 Status claim_beside_engine(PortClaims& claims, Settings& settings) {
   core::Address& at = settings.listen;
   if (!settings.has_gateway || (!settings.chooses_port && try_to_bind(at) == 0)) return {};
+  if (settings.in_place && only_lingers(at)) return {};
   const auto reserved = ports_of_other_names(settings.paths.name);
   for (int i = 0; settings.chooses_port && i < kPortsTried; ++i, ++at.port) {
     if (!reserved.contains(at.port) && claims.claim(at) == 0) return {};
