@@ -173,6 +173,7 @@ Identity identify(const Answers& answers, const spec::Engines& engines) {
   if (identity.is_litellm) identity.health_path = kLiteLlmHealth;
   if (!identity.several_models) identity.listed_model = models.only;
   identity.listed_ids = models.ids;
+  if (!identity.several_models) identity.model_bytes = models.bytes;
   identity.starting = listed >= kServerError;
   identity.has_own_api = profile.judges_work;
   // A proxy's failures are those of its providers.

@@ -60,6 +60,7 @@ struct Identity {
   bool has_own_api = false;                     // it is no chat engine, and has its own paths
   bool only_metrics = false;                    // it seems to be a Prometheus exporter
   bool judges_work = false;                     // its service gets `judge_by_work`
+  std::uint64_t model_bytes = 0;                // of its only model; 0: not known
 };
 
 /// False if, by the responses so far, the request could wake a model or make it compute, or would

@@ -344,8 +344,10 @@ class HostJoin {
       if (!at || !found.servers.contains(*at) || service.empty()) continue;
       const std::string model = node.value("model", "");  // the service's `model.id`
       std::optional<bool> result;
-      if (model.empty()) result = serves_same_model(server, found.servers.at(*at).identity);
-      if (!model.empty() && server.listed_ids.contains(model)) result = true;
+      const Identity& there = found.servers.at(*at).identity;
+      if (model.empty()) result = serves_same_model(server, there);
+      if (!model.empty() && server.listed_ids.contains(model))
+        result = !only_share_file_name(server, there);
       if (result && (*result || service != options_.service)) same[service] |= *result;
     }
     return same;

@@ -60,6 +60,8 @@ ModelList read_model_list(const std::string& body) {
       continue;
     }
     first = &model;
+    const json& size = field(field(model, "meta"), "size");
+    if (size.is_number_unsigned()) list.bytes = size.get<std::uint64_t>();
     if (id.is_string()) list.only = id.get<std::string>();
   }
   if (list.several || !fits_spec(list.only)) list.only.clear();

@@ -1,6 +1,7 @@
 // ModelList: what setup reads from a server's response to GET /v1/models. Pure.
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 
@@ -15,6 +16,7 @@ struct ModelList {
   bool lacks_metrics = false;
   bool lacks_slots = false;   // one that starts them all with `--no-slots`
   std::set<std::string> ids;  // all that it lists, shortened if they are very long
+  std::uint64_t bytes = 0;    // of the first model's weights, as llama.cpp tells it; 0: not known
 };
 
 /// Any text is accepted.

@@ -203,10 +203,11 @@ void note_possible_replicas(std::span<const Service> loose, Words& notes) {
     const Node& node = loose[i].nodes.front();
     const Identity& one = before.asked.identity;
     const Identity& other = node.asked.identity;
+    const std::string both = to_string(before.address) + " and " + to_string(node.address);
+    if (only_share_file_name(one, other)) return notes.push_back(about_shared_file_name(both, one));
     if (one.engine != other.engine || may_be_replicas(one, other) ||
         serves_same_model(one, other).has_value())
       continue;
-    const std::string both = to_string(before.address) + " and " + to_string(node.address);
     notes.push_back(hides_model(one) || hides_model(other)
                         ? both +
                               " are separate services, since an API key hides a model. To compare "

@@ -178,6 +178,12 @@ Result<std::vector<Service>> services_of(const std::vector<Server>& servers) {
   std::set<std::string> names{"fettle"};  // the service of Fettle's own incidents
   for (const Server& server : servers) {
     names.insert(server.name);
+    for (const Service& service : services) {  // no request could choose between them
+      const Server& other = service.servers.front();
+      if (!setup::only_share_file_name(other.identity, server.identity)) continue;
+      return fail(Code::Invalid, setup::about_shared_file_name(other.url() + " and " + server.url(),
+                                                               server.identity));
+    }
     auto own =
         std::ranges::find_if(services, [&](const Service& one) { return belongs_to(one, server); });
     if (own == services.end()) {

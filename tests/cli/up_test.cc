@@ -135,6 +135,24 @@ TEST(UpServices, FilesOfOneNameInDifferentFoldersAreDifferentModels) {
   EXPECT_EQ(with_files("../a/m.gguf", "../a/m.gguf").value().size(), 1U);
 }
 
+TEST(UpServices, FilesOfOneNameAndDifferentSizesAreRefused) {
+  const auto with_sizes = [](const std::string& id, int one, int other) {
+    std::vector<Server> servers = read_urls({"a:1", "b:1"});
+    for (Server& server : servers) {
+      nlohmann::json model{{"id", id}, {"owned_by", "llamacpp"}};
+      model["meta"]["size"] = std::exchange(one, other);
+      const std::string list = R"({"object":"list","data":[)" + model.dump() + "]}";
+      server.identity = setup::identify({{"/v1/models", {200, list}}});
+    }
+    return services_of(servers);
+  };
+  EXPECT_EQ(with_sizes("m.gguf", 1, 1).value().size(), 1U);
+  EXPECT_EQ(with_sizes("chat", 1, 2).value().size(), 1U) << "the operator named them as one";
+  const auto refused = with_sizes("m.gguf", 1, 2);
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().what.contains("the sizes differ"));
+}
+
 TEST(UpServices, ServersWithOneModelUnderSeveralNamesAreOneIfAFirstNameIsCommon) {
   const auto named = [](const std::string& url, const Words& names) {
     Server server = serving(url, {names.front()});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "cli/setup/model_list.h"
+#include "cli/setup/words.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -12,7 +13,19 @@ bool has_fixed_model(const Identity& is) { return !is.several_models && !is.list
 
 }  // namespace
 
+bool only_share_file_name(const Identity& one, const Identity& other) {
+  return !one.listed_ids.empty() && one.listed_ids == other.listed_ids &&
+         std::ranges::all_of(one.listed_ids, is_file_path) && one.model_bytes != 0 &&
+         other.model_bytes != 0 && one.model_bytes != other.model_bytes;
+}
+
+std::string about_shared_file_name(const std::string& both, const Identity& one) {
+  return both + " both call their model " + ascii(*one.listed_ids.begin()) +
+         ", but the sizes differ. Name each model with --alias, and replicas alike.";
+}
+
 std::optional<bool> serves_same_model(const Identity& one, const Identity& other) {
+  if (only_share_file_name(one, other)) return false;
   if (!has_fixed_model(one) || !has_fixed_model(other)) {
     const auto is_shared = [&](const std::string& id) { return other.listed_ids.contains(id); };
     return std::ranges::any_of(one.listed_ids, is_shared) ? std::optional(true) : std::nullopt;

@@ -13,6 +13,11 @@ namespace fettle::cli::setup {
 inline constexpr const char* kHowToNameReplicas =
     "If they have the same model, give it one name at each, as by --alias or --served-model-name.";
 
+/// Both list one file's name or path, which no operator chose as an ID, but its sizes differ.
+bool only_share_file_name(const Identity& one, const Identity& other);
+/// What to do about that, as sentences. `both` names the two servers.
+std::string about_shared_file_name(const std::string& both, const Identity& one);
+
 /// Nullopt: the lists do not settle it. One is unknown, or names a file that the other may keep
 /// elsewhere.
 std::optional<bool> serves_same_model(const Identity& one, const Identity& other);
