@@ -128,7 +128,7 @@ class KnownCommand {
   [[nodiscard]] Result<std::vector<core::Address>> addresses() const {
     if (const std::string& file = settings_.unread_file(); !file.empty())
       return refusal(file + " cannot be read, and may name the engine's address." + kNameIt);
-    auto [hosts, port] = host_and_port();
+    auto [hosts, port] = host_and_port_in_force();
     if (port.empty()) port = port_in_help();
     if (port.empty()) {
       const Words& flags = engine_.port.flags;
@@ -162,7 +162,7 @@ class KnownCommand {
     assign(engine_.host, plan.engine.host, plan);
     assign(engine_.port, std::to_string(plan.engine.port), plan);
     assign(engine_.address, to_string(plan.engine), plan);
-    const std::string former = host_and_port().first;
+    const std::string former = host_and_port(settings_).first;
     for (const std::string& flag : engine_.binding.inherited_by) {
       if (!settings_.value({flag}) && !former.empty() && former != plan.engine.host)
         assign({.flags = {flag}}, former, plan);
@@ -192,11 +192,37 @@ class KnownCommand {
     }
   }
 
-  [[nodiscard]] std::pair<std::string, std::string> host_and_port() const {
-    if (!can_be_set(engine_.address)) return {value_of(engine_.host), value_of(engine_.port)};
+  [[nodiscard]] std::pair<std::string, std::string> host_and_port(
+      const spec::EngineSettings& from) const {
+    if (!can_be_set(engine_.address))
+      return {from.value_of(engine_.host), from.value_of(engine_.port)};
     return host_and_port_in(
-        value_of(engine_.address),
+        from.value_of(engine_.address),
         core::parse_address(engine_.address.otherwise).value_or(core::Address{}));
+  }
+
+  /// An older release reads no `config_files`, so their address would open it without their key. A
+  /// release that reads one names it when it prints its help. Without a help, the files count.
+  [[nodiscard]] std::pair<std::string, std::string> host_and_port_in_force() const {
+    spec::Engine older = engine_;
+    older.config_files.clear();
+    Words command = program_;
+    command.insert(command.end(), arguments_.begin(), arguments_.end());
+    auto without = host_and_port({older, command_on(host_, command), program_.size()});
+    auto with = host_and_port(settings_);
+    if (with == without) return with;
+    const std::string text = help();
+    const auto is_named = [&](const std::string& path) {
+      return text.contains(path.substr(path.rfind('/') + 1));
+    };
+    return text.contains("--help") && std::ranges::none_of(engine_.config_files, is_named) ? without
+                                                                                           : with;
+  }
+
+  [[nodiscard]] std::string help() const {
+    Words command = program_;
+    command.emplace_back("--help");
+    return host_.output_of(command);
   }
 
   [[nodiscard]] std::string value_of(const Setting& setting) const {
@@ -206,9 +232,7 @@ class KnownCommand {
   /// A profile has no default port if that depends on the release.
   [[nodiscard]] std::string port_in_help() const {
     if (engine_.port.flags.empty()) return "";
-    Words command = program_;
-    command.emplace_back("--help");
-    for (const std::string& line : split(host_.output_of(command), "\r\n")) {
+    for (const std::string& line : split(help(), "\r\n")) {
       if (line.starts_with(engine_.port.flags.front() + " ") && line.contains("(default: "))
         return split(line, " )").back();
     }

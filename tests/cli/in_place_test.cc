@@ -36,11 +36,12 @@ Result<InPlace> plan_of(const std::string& line, const std::string& listen = "",
           },
       .read_file =
           [](const std::string& path) { return kFiles.contains(path) ? kFiles.at(path) : ""; },
-      .output_of =
-          [](const Words& command) {
-            const bool helps = command == Words{"llama", "serve", "--help"};
-            return helps ? "--port PORT      port to listen (default: 9931)\n" : "";
-          }};
+      .output_of = [](const Words& command) -> std::string {
+        if (command.front() == "llama-server-old") return "--help\n--port P (default: 80)";
+        if (command.front() == "llama-server-new") return "file: /open/config.ini\n--help";
+        const bool helps = command == Words{"llama", "serve", "--help"};
+        return helps ? "--port PORT      port to listen (default: 9931)\n" : "";
+      }};
   Words words = setup::split(line, " ");
   for (; words.front().contains('='); words.erase(words.begin())) {
     const Words parts = setup::split(words.front(), "=");
@@ -78,6 +79,8 @@ TEST(InPlace, TheGatewayGetsTheAddressesThatTheEngineWouldBind) {
       {"HOSTNAME=10.0.0.1 text-embeddings-router", "10.0.0.1:3000"},
       {"llama serve --host localhost", "[::1]:9931"},
       {"HOME=/open llama-server", "0.0.0.0:8080"},
+      {"HOME=/open llama-server-new", "0.0.0.0:8080"},
+      {"HOME=/open llama-server-old", "127.0.0.1:80"},
       {"HOME=/open LLAMA_ARG_HOST=10.0.0.1 llama service run --port 2", "10.0.0.1:2"},
       {"vllm serve --config http.yaml", "0.0.0.0:8000"},
       {"vllm serve m --nnodes 2 --node-rank 0", "0.0.0.0:8000"},
