@@ -111,9 +111,9 @@ ${line}`));
   /** The status code for each client that is not refused. The other host also tries every other port that listens. */
   async doors() {
     const body = JSON.stringify({ model: ENGINES[this.engine].model, max_tokens: 2, messages: [{ role: 'user', content: 'hi' }] });
-    const lines = await this.asRoot(`set +e
-      ask() { name=$1 from=$2 url=$3; shift 3; echo "$name $($from curl -s -o /dev/null -m 4 -w '%{http_code}' "$@" \
-        -H content-type:application/json -d '${body}' $url/v1/chat/completions)"; }
+    const lines = await this.asRoot(`set +e; sleep 1
+      ask() { who=$1 from=$2 to=$3; shift 3; echo "$who $($from curl -s -o /dev/null -m 4 -w '%{http_code}' "$@" \
+        -H content-type:application/json -d '${body}' $to/v1/chat/completions)"; }
       other='ip netns exec other'
       for port in ${ENGINE_PORT} ${NEW_PORT}; do for prefix in '' /llm; do for client in "own 127.0.0.1" "other ${OWN_IP} $other"; do
         set -- $client; name=$1:$port$prefix url=$2:$port$prefix; shift 2
@@ -176,7 +176,7 @@ const STEPS = {
       if (twin.hasFettle) await untilWell(twin);
       await twin.asRoot(`rm ${SAVES}`);
       await (twin.hasFettle ? twin.asOwner(`setsid --fork ${twin.way.cli} restart >/dev/null 2>&1`) : twin.habits.restart(twin));
-      await eventually(() => twin.asRoot(`test -e ${SAVED}`), WITHIN_MS);
+      await eventually(() => twin.asRoot(`sleep 1; test -e ${SAVED}`), WITHIN_MS);
     },
     shows: served,
   },
@@ -213,7 +213,7 @@ const STEPS = {
 };
 
 /** So Fettle has not passed a step by staying away. */
-const untilWell = (twin) => eventually(() => twin.asOwner(`${twin.way.cli} status --check`), WITHIN_MS);
+const untilWell = (twin) => eventually(() => twin.asOwner(`sleep 1; ${twin.way.cli} status --check`), WITHIN_MS);
 
 async function compare(plain, guarded, { act, shows, alerts, mayWarn }, way) {
   const before = guarded.alerts.length;
