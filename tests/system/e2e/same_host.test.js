@@ -149,7 +149,6 @@ const STEPS = {
   "sets a key, or Ollama's origins": {
     act: (twin) => twin.edit(locked(twin.engine)),
     shows: (_, engine) => ({ ...served, [`other:${NEW_PORT}`]: engine === 'ollama' ? '200' : '401' }),
-    mayWarn: true,
   },
   'gives it a prefix that Fettle cannot relay': {
     only: (way, engine) => way !== 'command' && engine === 'llamacpp', // `--install` refuses that command
@@ -194,11 +193,11 @@ const STEPS = {
   },
   'cleans the project, and reboots': {
     async act(twin) {
-      await twin.asOwner('git init -q; [ ! -e compose.yaml ] || git add compose.yaml; git clean -fdx');
+      await twin.asUser(`cd ${PROJECT}; git init -q; [ ! -e compose.yaml ] || git add compose.yaml; git clean -fdx`);
       await twin.reboot();
     },
     shows: served,
-    mayWarn: true,
+    alerts: (way) => way === 'compose' && /override was removed/,
   },
   "loses Fettle's gateway to a damaged file, and restarts": {
     only: (way) => way !== 'compose', // it has its own copy
@@ -215,18 +214,18 @@ const STEPS = {
 /** So Fettle has not passed a step by staying away. */
 const untilWell = (twin) => eventually(() => twin.asOwner(`sleep 1; ${twin.way.cli} status --check`), WITHIN_MS);
 
-async function compare(plain, guarded, { act, shows, alerts, mayWarn }, way) {
+async function compare(plain, guarded, { act, shows, alerts }, way) {
   const before = guarded.alerts.length;
   const news = () => guarded.alerts.slice(before);
   await Promise.all([act(plain), act(guarded)]);
-  const wanted = typeof shows === 'function' ? shows(way, plain.engine) : shows;
+  const [wanted, alert] = [shows, alerts].map((one) => (typeof one === 'function' ? one(way, plain.engine) : one));
   await eventually(async () => {
     const [without, withFettle] = await Promise.all([plain.doors(), guarded.doors()]);
     assert.deepStrictEqual(Object.fromEntries(Object.keys(wanted).map((client) => [client, without[client]])), wanted);
     assert.deepStrictEqual(withFettle, without);
   }, WITHIN_MS);
-  if (alerts) return eventually(() => assert.match(news().map(({ text }) => text).join('\n'), alerts), WITHIN_MS);
-  if (!mayWarn) await untilWell(guarded);
+  if (alert) return eventually(() => assert.match(news().map(({ text }) => text).join('\n'), alert), WITHIN_MS);
+  await untilWell(guarded);
   assert.deepStrictEqual(news().filter(({ severity }) => severity === 'critical'), []);
 }
 
