@@ -79,8 +79,8 @@ Result<std::unique_ptr<Stores>> Stores::open(const spec::MemberFile& file, bool 
   DataPlace& place = stores->place_;
   place.damaged = std::bind_front(damaged_databases, place.data_dir, place.folder);
   const bool is_unread = !place.unwritable.empty() && !stores->copy_.is_complete();
-  stores->has_lost_log_ = !file.is_agent() && stores->loaded_group_.snapshot == nullptr &&
-                          (is_unread || place.damaged().contains("group.db"));
+  place.begins_log = !file.is_agent() && stores->loaded_group_.snapshot == nullptr;
+  stores->has_lost_log_ = place.begins_log && (is_unread || place.damaged().contains("group.db"));
   return stores;
 }
 

@@ -6,6 +6,7 @@
 #include "core/repair/at_hand.h"
 #include "core/repair/start_obstacles.h"
 #include "io/host/file_systems.h"
+#include "io/loop/loop.h"
 
 namespace fettle::daemon {
 namespace {
@@ -24,6 +25,10 @@ DataDisk::DataDisk(io::Loop& loop, std::string member, DataPlace place,
       reserve_(std::move(reserve)),
       faults_(kDataLimits),
       call_(loop, place_.data_dir) {
+  // A new log begins at engine level 1, which opens no incident for a disk, and it raises that at
+  // once.
+  constexpr core::Duration kLevelRaisedWithin = std::chrono::seconds(10);
+  if (place_.begins_log) silent_until_ = io::Loop::now() + kLevelRaisedWithin;
   take(io::measure_file_system(place_.data_dir, 0));
 }
 
@@ -65,6 +70,7 @@ std::string DataDisk::about_disk() const {
 }
 
 std::map<std::string, std::string> DataDisk::problems() const {
+  if (io::Loop::now() < silent_until_) return {};
   const std::string disk =
       "the disk of the data directory of " + member_ + " (" + place_.data_dir + ") ";
   std::map<std::string, std::string> all;

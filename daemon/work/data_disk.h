@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "core/detect/disk_faults.h"
+#include "core/model/time.h"
 #include "io/loop/blocking_call.h"
 #include "store/reserve.h"
 
@@ -23,6 +24,7 @@ struct DataPlace {
   std::function<bool()> has_room{};
   /// The names of the databases that are set aside as damaged. Empty: there is none.
   std::function<std::string()> damaged{};
+  bool begins_log = false;  // it is a voter's, and was empty at the start
 
   /// What an operator is to do about `unwritable`.
   [[nodiscard]] std::string advice() const {
@@ -54,6 +56,7 @@ class DataDisk {
   core::DiskFaults faults_;
   core::DiskFault fault_ = core::DiskFault::None;
   bool full_ = false;
+  core::Time silent_until_;
   io::BlockingCall call_;
 };
 

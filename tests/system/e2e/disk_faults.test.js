@@ -90,6 +90,7 @@ test('on a full disk the member alerts, writes from its reserve and then to memo
       await hasIncident(site, /data directory.* is full/);
 
       fill(ballast);
+      member.asked = true;
       const writes = Promise.allSettled([...'abcdefghijkl'].map((key) => put(site, key, 'x'.repeat(60000))));
       await member.exit;
       assert.strictEqual(member.how, 'exit code 75');
@@ -101,7 +102,7 @@ test('on a full disk the member alerts, writes from its reserve and then to memo
       await site.startFettle();
 
       fs.rmSync(ballast);
-      await hasIncident(site, /data directory/, false);
+      await eventually(() => hasIncident(site, /data directory/, false)); // it starts anew
       assert.strictEqual(reserve(), RESERVE_BYTES);
       assert.ok(!fs.existsSync(`${site.files.socket}.data`));
       for (const key of ['one', 'two', 'three', 'four']) {
@@ -156,9 +157,10 @@ for (const database of ['group.db', 'host.db']) {
         allow: { exec: [program] },
         spec: `playbooks:
   - name: repair
+    mode: enforce
     trigger: {verdict: down}
     limits: {max_attempts: 1, window: 1h}
-    steps: [{id: run, action: exec.run, timeout: 1m, input: {command: [${program}]}}]
+    steps: [{id: run, action: exec.run, timeout: 10s, input: {command: [${program}]}}]
 `,
       });
       await site.untilHealthy();
@@ -201,14 +203,22 @@ test('a voter that cannot store makes no quorum, says why, and comes back by its
   }),
 );
 
+/** As `up` names it. It is removed when all the scene's processes have ended. */
+async function folderInMemory(user, up) {
+  const [, folder] = await up.says(/in memory, in (\/dev\/shm\/\S+)\./);
+  user.scene.closers.unshift(() => [folder, `${folder}+data`].forEach((one) => fs.rmSync(one, { recursive: true, force: true })));
+  return folder;
+}
+
 for (const [fault, cause] of Object.entries(skip ? {} : FAULTS)) {
   story(`\`fettle up\` serves, repairs and alerts on a disk that ${fault}, and keeps its history`, async (user) => {
     const disk = user.env.XDG_STATE_HOME;
     mountSmall(user.scene, disk, 'mode=777');
     const receiver = await user.receiver();
     const command = ['--', process.execPath, 'engine.js', String(await freePort()), 'generic'];
+    fs.writeFileSync(path.join(user.home, 'own.yaml'), 'version: 2\nroute: {receiver: oncall, warn_after: 0s}\n');
     const start = async () => {
-      const up = await user.up(['--name', 'chat', '--receiver', receiver.url, ...command]);
+      const up = await user.up(['--name', 'chat', '--receiver', receiver.url, '--file', 'own.yaml', ...command]);
       await eventually(async () => assert.match(await user.fettle(0, ['status']), /^chat is healthy/), WITHIN_MS);
       return up;
     };
@@ -217,8 +227,7 @@ for (const [fault, cause] of Object.entries(skip ? {} : FAULTS)) {
     const undo = cause(disk);
 
     const up = await start();
-    const [, memory] = await up.says(/in memory, in (\/dev\/shm\/\S+)\./);
-    user.scene.atEnd(() => [memory, `${memory}+data`].forEach((one) => fs.rmSync(one, { recursive: true, force: true })));
+    const memory = await folderInMemory(user, up);
     await eventually(() => assert.ok(receiver.deliveries.some((one) => /disk of the data directory/.test(one.text))), WITHIN_MS);
     assert.match(await user.fettle(4, ['up', '--name', 'chat', ...command]), /^chat runs already/);
     await user.fettle(0, ['logs', 'chat']);
@@ -232,5 +241,21 @@ for (const [fault, cause] of Object.entries(skip ? {} : FAULTS)) {
     await start();
     assert.ok(!fs.existsSync(memory) && !fs.existsSync(`${memory}+data`));
     assert.match(await user.fettle(0, ['incidents']), /^\d+ +chat/m);
+  });
+}
+
+for (const name of skip ? [] : [[], ['--name', 'chat']]) {
+  story(`\`${['fettle up', ...name].join(' ')}\` runs where its folder cannot even be made`, async (user) => {
+    const disk = path.join(user.home, 'disk');
+    mountSmall(user.scene, disk, 'mode=777,ro');
+    Object.assign(user.env, { FETTLE_UP_DIR: `${disk}/up`, XDG_STATE_HOME: disk });
+    const receiver = await user.receiver();
+    const up = await user.up([...name, '--receiver', receiver.url, '--', process.execPath, 'engine.js', String(await freePort()), 'generic']);
+    await folderInMemory(user, up);
+    await eventually(async () => assert.match(await user.fettle(0, ['status']), / is healthy[^]*Read-only/), WITHIN_MS);
+    await user.fettle(0, ['restart']);
+    assert.strictEqual(receiver.deliveries.filter((one) => /Read-only file system/.test(one.text)).length, 1);
+    process.kill(up.pid, 'SIGTERM');
+    await up.ended();
   });
 }
