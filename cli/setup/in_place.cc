@@ -125,10 +125,10 @@ class KnownCommand {
                      waiver);
   }
 
-  [[nodiscard]] Result<std::vector<core::Address>> addresses() const {
+  [[nodiscard]] Result<std::vector<core::Address>> addresses(InPlace& plan) const {
     if (const std::string& file = settings_.unread_file(); !file.empty())
       return refusal(file + " cannot be read, and may name the engine's address." + kNameIt);
-    auto [hosts, port] = host_and_port_in_force();
+    auto [hosts, port] = host_and_port_in_force(plan);
     if (port.empty()) port = port_in_help();
     if (port.empty()) {
       const Words& flags = engine_.port.flags;
@@ -203,7 +203,7 @@ class KnownCommand {
 
   /// An older release reads no `config_files`, so their address would open it without their key. A
   /// release that reads one names it when it prints its help. Without a help, the files count.
-  [[nodiscard]] std::pair<std::string, std::string> host_and_port_in_force() const {
+  [[nodiscard]] std::pair<std::string, std::string> host_and_port_in_force(InPlace& plan) const {
     spec::Engine older = engine_;
     older.config_files.clear();
     Words command = program_;
@@ -215,8 +215,9 @@ class KnownCommand {
     const auto is_named = [&](const std::string& path) {
       return text.contains(path.substr(path.rfind('/') + 1));
     };
-    return text.contains("--help") && std::ranges::none_of(engine_.config_files, is_named) ? without
-                                                                                           : with;
+    plan.ignores_files =
+        text.contains("--help") && std::ranges::none_of(engine_.config_files, is_named);
+    return plan.ignores_files ? without : with;
   }
 
   [[nodiscard]] std::string help() const {
@@ -369,7 +370,7 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
   if (known) {
     FETTLE_CHECK(known->check());
     if (!wish.listen) {
-      FETTLE_TRY(plan.listen, known->addresses());
+      FETTLE_TRY(plan.listen, known->addresses(plan));
     }
     FETTLE_CHECK(known->check_opening(plan.listen));
     plan.profile = known->profile();

@@ -54,6 +54,7 @@ struct InPlace {
   std::string profile;                // such as `ollama`; empty: the command does not show it
   Words command;
   std::map<std::string, std::string> variables;  // only those that change
+  bool ignores_files = false;  // this release does not read the address in `config_files`
   Words warnings;                                // whole sentences
 
   [[nodiscard]] Words addresses() const;

@@ -108,9 +108,10 @@ bool has_other_address(const Settings& settings) {
   host.read_file = [&settings, read = host.read_file](const std::string& path) {
     return read(std::filesystem::path(settings.folder) / path);
   };
-  // The engine's default port has not changed, and asking for it could take seconds.
+  // What the engine's help shows has not changed, and asking for it could take seconds.
   host.output_of = [&](const setup::Words&) {
-    return "--port (default: " + std::to_string(settings.listen.port) + ")";
+    return "--port (default: " + std::to_string(settings.listen.port) + ")" +
+           (before.ignores_files ? "\n--help" : "");
   };
   setup::InPlaceWish wish{
       .command = settings.command, .free_port = before.engine.port, .engines = settings.engines()};
