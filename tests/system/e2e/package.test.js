@@ -54,6 +54,8 @@ test('the package installs, starts, upgrades and purges', { timeout: 280000, ski
 
     await t.test('installed without files, it waits for them and is no failure', async () => {
       assert.match(await host.run('dpkg', '-i', '/srv/first.deb'), /fettle: not configured yet/);
+      assert.doesNotMatch(await host.run('systemctl', 'show', '-p', 'Wants', 'multi-user.target'), /fettled/, 'systemd was reloaded');
+      await host.run('sh', '-ec', 'systemctl daemon-reload; systemctl start default.target'); // as at a boot
       assert.deepStrictEqual(
         await host.show('ActiveState', 'UnitFileState', 'ConditionResult'),
         { ActiveState: 'inactive', UnitFileState: 'enabled', ConditionResult: 'no' },
