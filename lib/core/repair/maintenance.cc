@@ -169,7 +169,8 @@ void continue_maintenance(Applying& ap, const std::string& name) {
   PlannedWork& work = *node.work;
   if (!work.left) {
     const bool idle = open_runs_of(ap.state, name).empty();
-    if (node.admin != Admin::InService || is_unsteered(ap.state, name))
+    // An unwatched unit gets no traffic anyway, and its gateway may be unable to take an order.
+    if (node.admin != Admin::InService || is_unsteered(ap.state, name) || work.of_unwatched)
       return keep_for_work(ap, name);
     // Without the work, its run would take the node out for good.
     if (work.run && ap.state.open.contains(*work.run)) return;
