@@ -118,7 +118,10 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
                        compared || suspects_check;
   Judgement judgement{.counted = outcome, .seen = seen, .why = why, .read = read, .needs = needs};
   const bool undecided = probe->failures < probe->spec.fall || may_pass_by(*probe, sample);
-  judgement.confirm = (is_failure(outcome) && !probe->doubts && undecided) ||
+  // A restarted node stays out of traffic until its canary has passed, or is known to be unable to.
+  const bool lacks_model = outcome == Outcome::CannotProbe && probe->blind < probe->spec.fall &&
+                           sample.cause.obstacle == Obstacle::NoModel;
+  judgement.confirm = (is_failure(outcome) && !probe->doubts && undecided) || lacks_model ||
                       sample.agreement.unanswered.check != ResultTest::None;
   if (sample.canary) judgement.speed_check = speeds().at(node.service).check_of(sample.node);
   if (!changed) return judgement;

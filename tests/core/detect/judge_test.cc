@@ -440,6 +440,16 @@ TEST(Judge, ACanaryThatFailedCallsNobodyOnceItsNodeIsDeadOrCannotBeAsked) {
   }
 }
 
+TEST(Judge, ACanaryThatFindsNoModelIsRepeatedAtOnceSoThatNoRestartWaitsForIt) {
+  Observer one({canary()});
+  Sample sample{.node = "chat-a", .probe = "canary", .outcome = Outcome::CannotProbe};
+  sample.cause.obstacle = Obstacle::NoModel;
+  EXPECT_TRUE(one.judge().observe(sample, {}).confirm);
+  const Judgement second = one.judge().observe(sample, {});
+  EXPECT_FALSE(second.confirm);
+  EXPECT_TRUE(second.opinion);
+}
+
 TEST(Judge, ACanaryThatKeepsFailingCallsTheOthersForAMinute) {
   Observer one({canary()});
   one.sees(Outcome::Pass, "canary");
