@@ -35,7 +35,7 @@ COPY start.sh /\nENTRYPOINT ["/start.sh"]\n`,
   'srv/images/llama/start.sh': `#!/bin/sh\nexec ${programOf('llamacpp')} --offline "$@"\n`,
   'srv/models/Modelfile': OllamaServer.modelfile('/models/tiny.gguf'),
   // A kill soon after the first comparison of results would leave a warning.
-  'srv/models/ollama.yaml': 'services: [{name: ollama, agreement: off}]\n',
+  'srv/models/ollama.yaml': 'version: 2\nservices: [{name: ollama, agreement: off}]\n',
   'srv/models/nvml.state': 'uuid=GPU-00000000-1111-2222-3333-444444444444 pci=0000:3b:00\n',
   // It ends each of Fettle's programs, as a library for another glibc would.
   'srv/preloaded.c': `#define _GNU_SOURCE\n#include <errno.h>\n#include <string.h>\n#include <unistd.h>
