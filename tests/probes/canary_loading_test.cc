@@ -213,9 +213,9 @@ TEST_F(CanaryLoading, TheSpecTellsTheOptionsThatOllamaDoesNot) {
 TEST_F(CanaryLoading, OllamaIsAskedWithItsUsersLoadOptionsUnlessTheSpecHasOthers) {
   options_ = {{"ollama.num_ctx", std::int64_t{8192}}, {"ollama.num_thread", std::int64_t{2}}};
   Node& ollama = node("ollama", "embeddings");
-  ASSERT_TRUE(ends(ollama, Outcome::Pass));
+  const auto loaded = nlohmann::json::parse(ollama.response_to({"GET /api/ps"}).body);
   users_[ollama.name].activity.load_options = {
-      {stable_hash(ollama.last_body()["model"].get<std::string>()),
+      {stable_hash(loaded.at("models").at(0).at("name").get<std::string>()),
        R"({"num_batch":64,"num_thread":8})"},
       {stable_hash("another"), R"({"num_gpu":0})"}};
   EXPECT_TRUE(ends(ollama, Outcome::Pass));
