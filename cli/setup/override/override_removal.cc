@@ -51,7 +51,7 @@ Result<OverrideRemoval> remove_override(const std::string& project, bool dry_run
   const bool has_listed_it = !removal.removed.empty();
   for (const auto& [path, text] : overrides) {
     removal.removed.push_back(path);
-    if (path.ends_with(kNamedOverride) && !has_listed_it)
+    if (path.ends_with(std::string("/") + kNamedOverride) && !has_listed_it)
       removal.notes.push_back(std::string("Take ") + kNamedOverride +
                               " out of COMPOSE_FILE and your scripts.");
     if (is_edited_override(text))
