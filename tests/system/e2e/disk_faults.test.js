@@ -151,6 +151,7 @@ for (const database of ['group.db', 'host.db']) {
       fs.chmodSync(program, 0o755);
       const site = await Site.start(scene, {
         ...QUICK,
+        nodes: [...'abcdef'].map((letter) => `chat-${letter}`), // so that two failures are no panic
         route: SMALLEST.route,
         nodeKeys: () => ({ host: 'solo' }),
         config: { name: 'solo' },
