@@ -44,6 +44,7 @@ TEST(GatewayWatch, OnlyANodeThatFettleTookOutAndThatWroteNoNonsenseIsALastResort
     EXPECT_EQ(node.last_resort, name == "a") << name;
   }
   story.tell(command::Isolate{.node = "a"});
+  story.live(std::chrono::seconds(1));
   EXPECT_FALSE(watch_of(story).nodes.at("a").last_resort);
 }
 
