@@ -122,6 +122,7 @@ std::string override_for_dot_env(const ComposeCall& call) {
   if (listed.empty() ? call.names_files : owners_files(call.folder, listed) != call.files)
     return "";
   if (lists_named_override(*dot_env)) return call.override_file();
+  if (*dot_env && access((call.folder + "/.env").c_str(), W_OK) != 0) return "";
   const std::string file = override_to_list(call.folder);
   Words names{call.shortened(file)};
   for (const std::string& one : call.files) names.push_back(call.shortened(one));

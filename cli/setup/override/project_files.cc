@@ -1,10 +1,12 @@
 #include "cli/setup/override/project_files.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <filesystem>
 #include <format>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/text.h"
@@ -28,6 +30,16 @@ std::filesystem::path git_folder_of(const std::string& project) {
     return (at / text.substr(0, text.find('\n')).substr(kKey.size())).lexically_normal();
   }
   return {};
+}
+
+/// A new file could not always get the owner and group of the old one. Nothing is cut off first, so
+/// a failure leaves the lines that both texts begin with.
+Status overwrite_in_place(const std::string& path, const std::string& text) {
+  const io::Descriptor file(open(path.c_str(), O_WRONLY | O_CLOEXEC));
+  if (file.get() >= 0 && std::cmp_equal(write(file.get(), text.data(), text.size()), text.size()) &&
+      ftruncate(file.get(), static_cast<off_t>(text.size())) == 0 && fsync(file.get()) == 0)
+    return {};
+  return io::system_error("write " + printable(path));
 }
 
 }  // namespace
@@ -93,8 +105,8 @@ Status write_dot_env(const ComposeCall& call, const DotEnv& text) {
   const std::string path = call.folder + "/.env";
   FETTLE_TRY(const DotEnv now, read_dot_env(call.folder));
   if (now == text) return {};
-  if (text)
-    return now ? io::rewrite_file(path, *text) : write_into_project(call, path, *text, false);
+  if (text && !now) return write_into_project(call, path, *text, false);
+  if (text) return overwrite_in_place(path, *text);
   if (unlink(path.c_str()) != 0) return io::system_error("remove " + printable(path));
   return {};
 }
