@@ -9,7 +9,6 @@
 #include "core/repair/next/runner_repair.h"
 #include "core/repair/stops/operator_stop.h"
 #include "core/state/in_place.h"
-#include "core/state/planned_facts.h"
 #include "core/state/run_facts.h"
 
 namespace fettle::core {
@@ -65,13 +64,10 @@ bool is_away_with_hosts(const State& state, const ServiceSpec& service) {
   });
 }
 
-/// Maintenance is an operator's will, also where a window has begun it. A version that a rollout
-/// found worse may give wrong results.
-bool is_last_resort(const State& state, const ServiceSpec& service, const std::string& name) {
-  const NodeState& node = state.nodes.at(name);
+/// Maintenance is an operator's will, also where a window has begun it.
+bool is_last_resort(const ServiceSpec& service, const NodeState& node) {
   return !service.observes && node.role != NodeRole::Standby && node.admin != Admin::Maintenance &&
-         node.owner == Owner::Fettle && may_serve_while_out(node) &&
-         kept_out_by_rollout(state, name) == nullptr;
+         node.owner == Owner::Fettle && may_serve_while_out(node);
 }
 
 }  // namespace
@@ -100,7 +96,7 @@ GatewayWatch gateway_watch(const State& state, const ServiceSpec& service) {
                               .hangs = has_proven_hang(state, service, spec.name),
                               .may_return = node.verdict == Verdict::Down && node.proven &&
                                             spec.unit.empty() && !kept_out_by_person(node),
-                              .last_resort = is_last_resort(state, service, spec.name)};
+                              .last_resort = is_last_resort(service, node)};
     watch.planned_start = is_starting_in_place(state, spec.name);
     if (watch.planned_start && state.level >= kGateOutageWatch)
       watch.usual_start = usual_start(state, spec.name);
