@@ -151,6 +151,7 @@ TEST(JoiningHost, LeavesOutAServerWhoseModelWasNotCompared) {
 TEST(JoiningHost, AServerWithItsOwnApiIsNoReplicaOfAChatEngine) {
   HostOffer offer = offer_of(5000);
   offer.servers[0].traits = {.health_path = "/ping", .has_own_api = true, .judges_work = true};
+  offer.listen = {"0.0.0.0", 8081};
   const auto admission = admitted(offer);
   EXPECT_EQ(admission.nodes.at(0).service, "app");
   EXPECT_TRUE(joined(admission.notes).contains("`traffic.paths`"));
