@@ -52,6 +52,10 @@ std::string describe(const LastRun& run, core::WallTime now) {
     return who + " still waits for its engine to respond. Try again then.";
   if (run.state == LastRun::State::Changing)
     return who + " is starting or stopping. Try again in a moment.";
+  if (run.state != LastRun::State::Killed && run.end.starts_with(kSteppedAside)) {
+    return who + " is not watched since " + time_and_age(run.ended_at, now) + ". " +
+           printable(run.end) + "\nTo do: remove that cause, and start it with Fettle again";
+  }
   return who + (run.is_installed ? " is installed, and does not run." : " does not run.") +
          how_it_ended(run, now) + how_to_start(run) +
          (run.has_history ? "\nIts history: fettle incidents --name " + run.name : "");

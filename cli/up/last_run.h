@@ -11,6 +11,9 @@ namespace fettle::cli::up {
 /// The end of a name whose engine is now a system unit (hand_over.h).
 inline constexpr const char* kTakenOver = "`fettle setup` has moved its engine into a cluster.";
 
+/// The record of an end begins so if the owner's command has replaced `fettle up`.
+inline constexpr std::string_view kSteppedAside = "The engine runs without Fettle. ";
+
 struct LastRun {
   enum class State : std::uint8_t {
     WaitsForEngine,  // it runs, and has not started fettled

@@ -10,6 +10,7 @@
 #include "cli/up/entrypoint.h"
 #include "cli/up/folder.h"
 #include "cli/up/install.h"
+#include "cli/up/last_run.h"
 #include "cli/up/own_alerts.h"
 #include "cli/up/port_claims.h"
 #include "cli/up/read_options.h"
@@ -199,7 +200,7 @@ Result<int> serve_with(const Options& options, Settings& settings,
     return code;
   }
   if (shared.ending != SessionEnd::NewAddress)
-    (*folder)->record_end("The engine runs without Fettle. " + shared.end());
+    (*folder)->record_end(std::string(kSteppedAside) + shared.end());
   folder->reset();
   if (shared.ending != SessionEnd::NewAddress) step_aside(settings, shared.end());
   own_start.repeat();

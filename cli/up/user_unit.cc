@@ -40,7 +40,7 @@ std::string start_line(const std::string& program, const std::string& name) {
   return R"(ExecStart=/bin/sh -c 'if "$$0" --version >/dev/null || [ ! -d "$${0%%/*}" ]; )"
          R"(then exec "$$0" up --name )" +
          name +
-         R"(; fi; echo "Fettle is removed or damaged, so nothing watches this engine."; exec /bin/sh ")" +
+         R"(; fi; echo "Fettle cannot run, so nothing watches this engine."; exec /bin/sh ")" +
          script + "\"' " + argument;
 }
 

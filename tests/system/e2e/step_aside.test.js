@@ -54,5 +54,5 @@ story('an engine whose API is unknown gets its own address back, and the operato
   await eventually(async () => assert.strictEqual(await statusAt(port, '/llm/health'), 200), WAIT_MS);
   await eventually(() => assert.match(receiver.deliveries.map(({ text }) => text).join(), /cannot relay for the engine/));
   assert.deepStrictEqual(user.children('fettle-gateway'), []);
-  assert.match(await user.fettle(3, ['status']), /runs without Fettle/);
+  assert.match(await user.fettle(3, ['status']), /is not watched since[^]*runs without Fettle/);
 });
