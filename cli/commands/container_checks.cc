@@ -39,7 +39,8 @@ Result<io::Container> inspect_container(const std::string& socket, const std::st
 }  // namespace
 
 void add_container_checks(const Common& common, ordered_json& doctor) {
-  const auto status = Client(common).get("/v1/status?consistency=stale");
+  const Daemon& daemon = common;
+  const auto status = Client(daemon).get("/v1/status?consistency=stale");
   if (!status) return;
   const std::string socket = system_configuration().value_or(spec::MemberFile{}).container_socket;
   for (const auto& [name, service] : containers_of_member(*status)) {

@@ -55,7 +55,7 @@ struct InPlace {
   Words command;
   std::map<std::string, std::string> variables;  // only those that change
   bool ignores_files = false;  // this release does not read the address in `config_files`
-  Words warnings;                                // whole sentences
+  Words warnings;              // whole sentences
 
   [[nodiscard]] Words addresses() const;
 };

@@ -19,7 +19,7 @@ struct Step {
 
 struct Removal {
   std::vector<Step> steps;
-  setup::Words notes;  // what is left to the operator, each with its command
+  setup::Words notes;            // what is left to the operator, each with its command
   bool reloads_systemd = false;  // that of the system
 };
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "api/views/member_addresses.h"
 #include "core/model/time.h"
 #include "io/host/port_filter.h"
 
@@ -16,14 +17,7 @@ class AdmittedHosts {
   static constexpr core::Duration kJoiningFor = std::chrono::minutes(10);
   static constexpr std::size_t kJoiningMax = 256;
 
-  /// What one response of /v1/members says.
-  struct View {
-    io::MemberIps links;       // an entry for each member, which is empty if it has no link
-    io::MemberIps configured;  // the voters' own addresses
-    bool is_complete = true;   // each other member that is in contact has an address
-  };
-  /// Absent: the text is no such response.
-  static std::optional<View> read_view(const std::string& members_view, const std::string& self);
+  using View = api::MemberAddresses;
 
   /// `stored`: members() of an earlier run. Absent: the ports have never been closed.
   explicit AdmittedHosts(std::optional<io::MemberIps> stored) : members_(std::move(stored)) {}

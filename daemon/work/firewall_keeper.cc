@@ -75,7 +75,7 @@ void FirewallKeeper::read_members() {
                 [this, view, take, alive = std::weak_ptr(alive_)](Result<api::Rendered> read) {
                   if (alive.expired()) return;
                   const auto parse = [view, self = self_, text = read ? read->bytes : ""] {
-                    *view = AdmittedHosts::read_view(text, self);
+                    *view = api::read_member_addresses(text, self);
                   };
                   if (!read || !files_.submit(loop_, parse, take)) take();
                 });

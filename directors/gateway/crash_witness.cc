@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/health/gateway_crashes.h"
+#include "core/model/gateway/crash_key.h"
 
 namespace fettle::directors {
 

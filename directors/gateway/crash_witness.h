@@ -1,5 +1,5 @@
 // CrashWitness: finds the crashes of this host's gateway in its replies, and words the report for
-// the cluster (core/health/gateway_crashes.h). A process that says that its predecessor did not end
+// the cluster (core/paging/gateway_crashes.h). A process that says that its predecessor did not end
 // in order may also follow a power cut, so this member must have known that predecessor. Pure.
 #pragma once
 

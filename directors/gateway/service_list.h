@@ -34,7 +34,7 @@ struct ServiceList {
   /// As in ServerConfig. For a server that is not here, the gateway's own stay.
   ModelsByServer models;
   ModelsByServer remote_models;
-  ModelsByServer loaded;  // as in gateway::Suspicions
+  ModelsByServer loaded;                                     // as in gateway::Suspicions
   gateway::HostCheck host_check = gateway::HostCheck::None;  // by the engine's profile
   bool proof_ended = false;
   /// Nothing: the gateway's own stays.

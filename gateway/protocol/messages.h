@@ -100,9 +100,9 @@ struct ServiceConfig {
   /// It stands in its engine's place, and shares no listener. All paths pass, and uploads of any
   /// size.
   bool transparent = false;
-  std::vector<std::string> also_listen;  // they stand for `listen`
+  std::vector<std::string> also_listen;    // they stand for `listen`
   HostCheck host_check = HostCheck::None;  // of its engine
-  bool posts_are_work = false;           // see as_work()
+  bool posts_are_work = false;             // see as_work()
   /// The gateway's host is in maintenance until this Unix time (rules/departure.h); 0: it is not.
   std::uint64_t maintained_until_ms = 0;
   Duration leaves_within{0};  // then: how long the gateway waits for an idle moment
@@ -276,13 +276,13 @@ struct ServiceStatus {
 };
 
 struct Reply {
-  std::string error;        // empty: done
-  bool not_found = false;   // the error is that there is no such service or server
-  std::string process;      // differs after each start and upgrade
-  std::string version;      // of the program
-  bool older_runs = false;  // a process from before an upgrade still finishes its requests
+  std::string error;         // empty: done
+  bool not_found = false;    // the error is that there is no such service or server
+  std::string process;       // differs after each start and upgrade
+  std::string version;       // of the program
+  bool older_runs = false;   // a process from before an upgrade still finishes its requests
   bool after_crash = false;  // the process before this one did not end in order
-  std::string save_fails;   // why its list is not saved; empty: it is
+  std::string save_fails;    // why its list is not saved; empty: it is
   std::optional<ServiceStatus> status;  // of a Survey
   /// Each is a RequestRecord in JSON, which fettled passes on with the fields that it does not
   /// know.

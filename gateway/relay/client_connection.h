@@ -103,7 +103,7 @@ class ClientConnection final : public ClientPort,
   HttpReader reader_;
   std::string address_;
   std::string reached_;  // as in RequestHead
-  std::string unread_;  // requests that were sent before their turn
+  std::string unread_;   // requests that were sent before their turn
   std::unique_ptr<Intake> intake_;
   std::unique_ptr<Tunnel> tunnel_;
 

@@ -1,8 +1,8 @@
 #include "gateway/relay/source_address.h"
 
 #include <net/if.h>
+#include <netdb.h>
 #include <sys/ioctl.h>
-#include <uv.h>
 
 #include <array>
 #include <fstream>
@@ -15,8 +15,9 @@ namespace fettle::gateway {
 namespace {
 
 std::string ip_in(const sockaddr* address) {
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  uv_ip_name(address, text.data(), text.size());
+  std::array<char, NI_MAXHOST> text{};
+  const socklen_t size = address->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
+  getnameinfo(address, size, text.data(), text.size(), nullptr, 0, NI_NUMERICHOST);
   return text.data();
 }
 

@@ -148,7 +148,7 @@ class Server final : public ServerEvents {
   Admin admin;
   std::uint32_t weight = ServerConfig::kWeight;
   std::uint32_t last_weight = ServerConfig::kWeight;  // that was above 0
-  bool vacates = false;  // see SetServer
+  bool vacates = false;                               // see SetServer
   bool is_unattended = false;  // fettled has sent no Suspicions for their kValidFor
   bool stands_in = false;      // it is in traffic as ServerConfig::last_resort
 

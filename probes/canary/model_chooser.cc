@@ -181,32 +181,32 @@ void ModelChooser::offer(ModelChoice choice) {
 }
 
 void ModelChooser::at_llamacpp(const std::string& model, std::int64_t context, std::int64_t bytes) {
-  client_.fetch(root_.prefix + "/props", [this, model, context,
-                                          bytes](const io::HttpAnswer& answer) {
-    const nlohmann::json props = parse_json(answer.body);
-    const bool asleep = field(props, "is_sleeping") == true;
-    if (asleep) {
-      node_.record().sleeps = true;
-      node_.policy().slept();
-      if (!node_.hints().must_prove) return client_.rest("the node sleeps");
-    } else if (props.contains("build_info")) {
-      const std::string identity = text_field(props, "build_info") +
-                                   text_field(props, "model_path") +
-                                   text_field(props, "chat_template") + std::to_string(bytes);
-      node_.record().identify(node_.record().model(model).identity, stable_hash(identity));
-    }
-    node_.record().can_sleep = props.contains("is_sleeping");
-    // llama.cpp does not tell what it serves. It refuses reranking and embeddings before it
-    // computes anything, while a reranker answers a request for embeddings with garbage.
-    const bool genuine = props.contains("total_slots");
-    const nlohmann::json slots = field(props, "total_slots");
-    offer({.model = model,
-           .server = Server::LlamaCpp,
-           .try_first = genuine ? core::RequestKind::Rerank : core::RequestKind::Embeddings,
-           .loads = asleep,
-           .one_slot = !slots.is_number() || slots < 2,
-           .context = context});
-  });
+  client_.fetch(
+      root_.prefix + "/props", [this, model, context, bytes](const io::HttpAnswer& answer) {
+        const nlohmann::json props = parse_json(answer.body);
+        const bool asleep = field(props, "is_sleeping") == true;
+        if (asleep) {
+          node_.record().sleeps = true;
+          node_.policy().slept();
+          if (!node_.hints().must_prove) return client_.rest("the node sleeps");
+        } else if (props.contains("build_info")) {
+          const std::string identity = text_field(props, "build_info") +
+                                       text_field(props, "model_path") +
+                                       text_field(props, "chat_template") + std::to_string(bytes);
+          node_.record().identify(node_.record().model(model).identity, stable_hash(identity));
+        }
+        node_.record().can_sleep = props.contains("is_sleeping");
+        // llama.cpp does not tell what it serves. It refuses reranking and embeddings before it
+        // computes anything, while a reranker answers a request for embeddings with garbage.
+        const bool genuine = props.contains("total_slots");
+        const nlohmann::json slots = field(props, "total_slots");
+        offer({.model = model,
+               .server = Server::LlamaCpp,
+               .try_first = genuine ? core::RequestKind::Rerank : core::RequestKind::Embeddings,
+               .loads = asleep,
+               .one_slot = !slots.is_number() || slots < 2,
+               .context = context});
+      });
 }
 
 void ModelChooser::at_router(const ModelList& list) {

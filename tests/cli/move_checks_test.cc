@@ -19,7 +19,7 @@ const Move kMove{{"127.0.0.1", kEnginePort}, {{"0.0.0.0", 8000}}};
 struct Statuses {
   std::optional<int> local;
   std::optional<int> remote;
-  std::optional<int> direct{};
+  std::optional<int> direct;
 };
 
 /// Empty: the move stays.

@@ -9,7 +9,7 @@ using io::MemberIps;
 
 /// Of gpu1, with these other members.
 AdmittedHosts::View view_with(const std::string& others) {
-  return AdmittedHosts::read_view(R"({"members": [{"name": "gpu1"})" + others + "]}", "gpu1")
+  return api::read_member_addresses(R"({"members": [{"name": "gpu1"})" + others + "]}", "gpu1")
       .value();
 }
 

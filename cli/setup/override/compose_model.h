@@ -40,7 +40,7 @@ struct ComposeService {
   bool is_job = false;  // another service waits for its end
   std::int64_t grace_ms = kDefaultGraceMs;
 
-  std::optional<ComposeImage> pulled;  // absent: this host does not have the image
+  std::optional<ComposeImage> pulled;                   // absent: this host does not have the image
   std::optional<WrittenEntrypoint> written_entrypoint;  // absent: it has none, or it is unknown
 
   /// Also false for an `entrypoint` that only turns off the image's.

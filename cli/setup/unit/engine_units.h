@@ -10,9 +10,9 @@ namespace fettle::cli::setup {
 
 struct EngineUnit {
   UnitFiles files;
-  std::string problem;                   // with its files, as a clause; empty: none
-  std::string home;  // of its `User=`, where an engine may have settings; empty: it has none
-  Variables properties;                  // of `systemctl show`
+  std::string problem;   // with its files, as a clause; empty: none
+  std::string home;      // of its `User=`, where an engine may have settings; empty: it has none
+  Variables properties;  // of `systemctl show`
   std::vector<core::Address> listening;  // where its engine is now, or the gateway for it
   bool is_moved = false;                 // the engine responds where the drop-in puts it
   std::string engine;                    // its profile, by its responses; empty: not known

@@ -198,7 +198,7 @@ inline constexpr std::uint32_t kGatePlainAlerts = 7;
 inline constexpr std::uint32_t kGateClosedPorts = 8;
 /// A node whose unit runs without Fettle is in maintenance (repair/unwatched_units.h).
 inline constexpr std::uint32_t kGateUnwatchedUnits = 8;
-/// A gateway's crash is an incident (health/gateway_crashes.h), and a gateway knows which nodes may
+/// A gateway's crash is an incident (paging/gateway_crashes.h), and a gateway knows which nodes may
 /// serve without fettled (GatewayNode::last_resort).
 inline constexpr std::uint32_t kGateLoneGateway = 8;
 /// A stop gets its unit's own timeout, and a slow one alerts (repair/stops/slow_stop.h).

@@ -26,7 +26,7 @@ struct ProcessActivity {
   /// Nothing: it cannot be read, or a process is a client such as `docker`, whose work is done
   /// elsewhere.
   std::optional<std::uint64_t> io;
-  bool owns_port = false;  // one of them listens at the node's port
+  bool owns_port = false;         // one of them listens at the node's port
   std::set<std::uint16_t> ports;  // at which they listen
   /// The newest for each port of a peer. Requests to one of these processes are left out.
   std::map<std::uint16_t, AwaitedReply> awaited;
@@ -51,8 +51,8 @@ class ActivityReader {
 
   void add_traffic(const std::vector<TcpConnection>& sockets, ProcessActivity& activity);
 
-  std::map<std::uint64_t, Seen> seen_;               // by the inode of an open connection
-  std::optional<std::uint64_t> read_bytes_;          // nothing: there was no reading yet
+  std::map<std::uint64_t, Seen> seen_;       // by the inode of an open connection
+  std::optional<std::uint64_t> read_bytes_;  // nothing: there was no reading yet
 };
 
 }  // namespace fettle::io

@@ -100,11 +100,11 @@ class NodeActivity {
     JobQueue queue;
     StartActivity start;
     WorkerSigns worker;
-    Time opened_at = kNever;       // its port
-    Time served_at = kNever;       // its first request, which ends the start
-    Time progress_at;              // its newest progress came after this
-    Time waited_at;                // when work last waited
-    Time remote_data_at;           // it last received something on a connection that it had opened
+    Time opened_at = kNever;  // its port
+    Time served_at = kNever;  // its first request, which ends the start
+    Time progress_at;         // its newest progress came after this
+    Time waited_at;           // when work last waited
+    Time remote_data_at;      // it last received something on a connection that it had opened
     std::string awaited;  // the peer whose reply its resting processes await; empty: there is none
     bool has_rested = false;       // with an open port, so a wrapper's start-up is over
     bool hung_while_busy = false;  // and it has made no progress since

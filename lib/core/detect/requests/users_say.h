@@ -45,7 +45,7 @@ struct UserActivity {
   ModelTrouble unlike{};     // responses looked unlike the earlier ones
   /// By the hash of a model: RequestLook::load_options of its newest request, if that had any.
   std::map<std::uint64_t, std::string> load_options{};
-  Time wordless_at{};        // they did so by having no words, and not by another script
+  Time wordless_at{};  // they did so by having no words, and not by another script
 };
 
 /// How a node serves its users, by their requests: as the result of a probe.

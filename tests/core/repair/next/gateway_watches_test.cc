@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/driver/level_policy.h"
-#include "core/health/gateway_crashes.h"
+#include "core/paging/gateway_crashes.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 

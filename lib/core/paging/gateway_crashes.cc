@@ -1,21 +1,10 @@
-#include "core/health/gateway_crashes.h"
-
-#include <string_view>
+#include "core/paging/gateway_crashes.h"
 
 #include "core/health/troubles.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_text.h"
 
 namespace fettle::core {
-namespace {
-
-constexpr std::string_view kGatewayCrashKey = "gateway-crash/";
-
-}  // namespace
-
-std::string gateway_crash_key(const std::string& process) {
-  return std::string(kGatewayCrashKey) + process;
-}
 
 void record_gateway_crashes(Applying& ap, const MemberFacts& facts) {
   if (ap.state.level < kGateLoneGateway) return;
