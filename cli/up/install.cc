@@ -176,7 +176,9 @@ std::filesystem::path path_of_program(const std::string& program) {
   if (program.contains('/')) return program;
   const char* path = std::getenv("PATH");
   for (const std::string& folder : setup::split(path != nullptr ? path : "", ":")) {
-    if (access((folder + "/" + program).c_str(), X_OK) == 0) return folder + "/" + program;
+    std::string path = folder + "/";
+    path += program;
+    if (access(path.c_str(), X_OK) == 0) return path;
   }
   return {};
 }

@@ -15,7 +15,7 @@ struct Paths {
   std::string folder;
   std::string name;  // of --name; empty: nothing but the lock and open alerts outlasts a run
   /// The folder on the disk, if that cannot be written and `folder` stands in for it, in memory.
-  std::string displaced{};
+  std::string displaced;
   bool has_home = true;  // false: `displaced` could not even be made
 
   /// The folder on the disk.

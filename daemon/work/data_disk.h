@@ -18,12 +18,12 @@ namespace fettle::daemon {
 /// Where a member keeps its data. Its functions block, and any thread may call them.
 struct DataPlace {
   std::string data_dir;
-  std::string folder;        // in use: `data_dir`, or a copy in memory
-  std::string unwritable{};  // why it is a copy; empty: it is none
+  std::string folder;      // in use: `data_dir`, or a copy in memory
+  std::string unwritable;  // why it is a copy; empty: it is none
   /// Whether `data_dir` could take the copy now. Null: there is none, or room would not help.
-  std::function<bool()> has_room{};
+  std::function<bool()> has_room;
   /// The names of the databases that are set aside as damaged. Empty: there is none.
-  std::function<std::string()> damaged{};
+  std::function<std::string()> damaged;
   bool begins_log = false;  // it is a voter's, and was empty at the start
 
   /// What an operator is to do about `unwritable`.

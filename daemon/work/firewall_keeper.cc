@@ -97,10 +97,11 @@ void FirewallKeeper::write(Filter wanted, const Result<std::string>& nft) {
   if (!nft) return finish(std::move(wanted), nft.error().what);
   auto argv = io::port_filter_arguments(wanted.ports, wanted.hosts, io::OtherMembers::Removed);
   argv.insert(argv.begin(), *nft);
-  auto started = processes_.start({.argv = std::move(argv)}, [this, wanted](io::ProcessEnd end) {
-    const bool is_done = end.how == io::ProcessEnd::How::Exited && end.value == 0;
-    finish(wanted, is_done ? "" : "nft failed: " + end.output.substr(0, end.output.find('\n')));
-  });
+  auto started =
+      processes_.start({.argv = std::move(argv)}, [this, wanted](const io::ProcessEnd& end) {
+        const bool is_done = end.how == io::ProcessEnd::How::Exited && end.value == 0;
+        finish(wanted, is_done ? "" : "nft failed: " + end.output.substr(0, end.output.find('\n')));
+      });
   if (!started) return finish(std::move(wanted), started.error().what);
   nft_.emplace(std::move(*started));
   timer_.start(kNftWithin, [this] { std::ignore = nft_->signal(SIGKILL); });

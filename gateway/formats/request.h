@@ -60,7 +60,7 @@ struct RequestFacts {
   Prompt prompt;
   /// Those of its `options` that make Ollama reload a model if they change, except `num_ctx`, which
   /// Ollama reports. A JSON object of numbers and flags. Nothing: it has none.
-  std::optional<std::string> load_options{};
+  std::optional<std::string> load_options;
 };
 /// `body` may be only the beginning of the body, a form with a file, or anything else. What cannot
 /// be read stays empty: the engine judges the request. The cost is linear, and small.

@@ -253,7 +253,7 @@ struct RunningAttempt {
   std::optional<std::string> client;
   /// A hash of its method and path, unless that is an API for text.
   std::optional<std::uint64_t> target;
-  std::optional<std::string> load_options{};  // RequestFacts::load_options
+  std::optional<std::string> load_options;  // RequestFacts::load_options
 };
 
 struct ServiceStatus {
@@ -318,7 +318,7 @@ struct AttemptReport {
   /// The server only relayed it to another host, so its end says nothing about the server. Such an
   /// attempt is never `inference`.
   bool remote = false;
-  std::optional<std::string> load_options{};  // RequestFacts::load_options
+  std::optional<std::string> load_options;  // RequestFacts::load_options
 };
 
 enum class Saved : std::uint8_t {

@@ -54,6 +54,7 @@ class GoodStart : public testing::Test {
 TEST_F(GoodStart, AReplacedModelChangesTheHashOfTheEnginesFlags) {
   std::array<std::string, 6> words{"tail", "-qf", "--", "/dev/null", "-m", write("m.gguf", "")};
   std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
   for (std::string& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
   pid_t pid = 0;

@@ -41,8 +41,8 @@ struct ProcessSample {
   std::uint64_t off_gpu_bytes = 0;
   /// When they sent their newest request that awaits a reply from a process outside the node.
   /// Nothing: there is none, or the sample has no details.
-  std::optional<Time> asked_at{};
-  std::string asked_peer{};  // that process: `10.0.0.1:443`
+  std::optional<Time> asked_at;
+  std::string asked_peer;  // that process: `10.0.0.1:443`
   bool waits_for_disk = false;
   bool runnable = false;  // a thread runs, or waits for a CPU
   bool compiles = false;  // a process is a known compiler

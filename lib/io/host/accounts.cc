@@ -30,8 +30,8 @@ Result<Account> find_account(const std::string& user) {
 std::set<uid_t> members_of_group(const std::string& name) {
   constexpr std::size_t kEntryBytesMax = std::size_t{1} << 18U;
   std::vector<char> buffer(kEntryBytesMax);
-  group entry{};
-  group* found = nullptr;
+  struct group entry{};
+  struct group* found = nullptr;
   getgrnam_r(name.c_str(), &entry, buffer.data(), buffer.size(), &found);
   std::set<uid_t> members;
   if (found == nullptr) return members;

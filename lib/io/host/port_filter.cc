@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <format>
 #include <sstream>
 
 #include "core/model/ip_range.h"
@@ -72,7 +73,7 @@ Status store_member_ips(const MemberIps& members, const std::string& path) {
   constexpr mode_t kOnlyRoot = 0600;
   std::string text;
   for (const auto& [name, ips] : members) {
-    for (const std::string& ip : ips) text += name + " " + ip + "\n";
+    for (const std::string& ip : ips) text += std::format("{} {}\n", name, ip);
   }
   return write_file_atomic(path, text, kOnlyRoot);
 }
@@ -104,7 +105,7 @@ std::vector<std::string> port_filter_arguments(const std::set<std::uint16_t>& po
   if (others == OtherMembers::Removed)
     words.push_back("flush set" + table + "members4; flush set" + table + "members6;");
   for (const auto& [name, elements] : sets) {
-    words.push_back("add element" + table + name + " {");
+    words.push_back(std::format("add element{}{} {{", table, name));
     for (const std::string& one : elements) words.push_back(one + ",");  // a word's size is bounded
     words.emplace_back("};");
   }

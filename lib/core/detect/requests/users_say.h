@@ -44,7 +44,7 @@ struct UserActivity {
   ModelTrouble trouble{};    // any that a canary can check
   ModelTrouble unlike{};     // responses looked unlike the earlier ones
   /// By the hash of a model: RequestLook::load_options of its newest request, if that had any.
-  std::map<std::uint64_t, std::string> load_options{};
+  std::map<std::uint64_t, std::string> load_options;
   Time wordless_at{};  // they did so by having no words, and not by another script
 };
 

@@ -42,8 +42,8 @@ struct HostOffer {
   bool gateway = false;
   std::set<std::uint16_t> ports_in_use;  // on that host, other than by its gateway
   std::vector<OfferedWorker> workers;
-  std::string part_of;              // the node of these workers; empty: it is sought
-  std::optional<Address> listen{};  // for its gateway, if the operator has named one
+  std::string part_of;            // the node of these workers; empty: it is sought
+  std::optional<Address> listen;  // for its gateway, if the operator has named one
 };
 
 struct PlacedNode {
