@@ -176,9 +176,9 @@ std::filesystem::path path_of_program(const std::string& program) {
   if (program.contains('/')) return program;
   const char* path = std::getenv("PATH");
   for (const std::string& folder : setup::split(path != nullptr ? path : "", ":")) {
-    std::string path = folder + "/";
-    path += program;
-    if (access(path.c_str(), X_OK) == 0) return path;
+    std::string file = folder + "/";
+    file += program;
+    if (access(file.c_str(), X_OK) == 0) return file;
   }
   return {};
 }
