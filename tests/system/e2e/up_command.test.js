@@ -40,6 +40,10 @@ story('a crash is repaired, the response goes on, and the worker ends with its e
   assert.strictEqual(receiver.deliveries.length, 1);
   assert.match(receiver.deliveries[0].text, /: Fettle reaches you here/);
 
+  // A crash during the agreement questions would be an incident of its own.
+  const nodes = async (...name) => JSON.parse(await user.fettle(0, ['nodes', ...name, '--output', 'json']));
+  const [{ name }] = (await nodes()).nodes;
+  await eventually(async () => assert.notStrictEqual((await nodes(name)).agreement.models.length, 0));
   const [worker] = user.processes(WORKER);
   const chat = await user.heldChat();
   process.kill(user.processes(ENGINE)[0], 'SIGKILL');
