@@ -73,9 +73,11 @@ test('engines without a system unit', { skip: skipWithoutRoot(__filename), timeo
   for (const port of [...Object.values(PORTS), 8080]) await shows(`curl -s 127.0.0.1:${port}/v1/models`, /reciter/);
 
   await t.test("setup finds the user's unit, and advises on the bare process", async () => {
-    const said = await sh(`fettle setup --dry-run ${Object.values(PORTS).map((port) => `--node 127.0.0.1:${port}`).join(' ')}`);
+    const setup = (...ports) => `fettle setup --dry-run ${ports.map((port) => `--node 127.0.0.1:${port}`).join(' ')}`;
+    await assert.rejects(sh(setup(PORTS.up)), /exit 4[^]*the engine or the gateway of a running `fettle up`/);
+    const said = await sh(setup(PORTS.user, PORTS.supervised, PORTS.bare));
     for (const text of ['unit: alice/engine.service', 'units: [alice/engine.service]', 'loginctl enable-linger alice',
-      `cd /srv/alice && fettle up --receiver URL -- ${engine('bare')}`, `ExecStart=${engine('bare')}`, '`fettle up` runs it']) {
+      `cd /srv/alice && fettle up --receiver URL -- ${engine('bare')}`, `ExecStart=${engine('bare')}`]) {
       assert.ok(said.includes(text), `${text}\n${said}`);
     }
   });
