@@ -86,7 +86,7 @@ class Twin extends Box {
     const change = (file, edit) => fs.writeFileSync(path.join(tree, file), edit(fs.readFileSync(path.join(tree, file), 'utf8')));
     change(`${PROGRAMS}/${this.launch.words[0]}`, (text) => text.replace(/^exec (env -u .*)$/m, (line, command) => `if [ -e ${SAVES} ]; then
   ${command} &
-  trap 'kill $!; sleep ${SAVE_SECONDS} && : >${SAVED}; exit' TERM
+  trap 'trap "" TERM; kill $!; sleep ${SAVE_SECONDS} && : >${SAVED}; exit' TERM
   wait; exit
 fi
 ${line}`));
