@@ -205,5 +205,8 @@ inline constexpr std::uint32_t kGateLoneGateway = 8;
 inline constexpr std::uint32_t kGateSlowStops = 8;
 /// No timer makes a hang of a node that awaits another server's reply (health/hangs.h).
 inline constexpr std::uint32_t kGateAwaitedReply = 8;
+/// A node's own host assesses its progress, and the cluster derives no hang beside that
+/// (model/assessment.h).
+inline constexpr std::uint32_t kGateAssessment = 8;
 
 }  // namespace fettle::core
