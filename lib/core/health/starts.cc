@@ -305,7 +305,7 @@ bool start_may_hang(const State& state, const NodeState& node) {
 Duration spinning_start_limit(const NodeStart& start) {
   const Duration twice =
       std::chrono::ceil<std::chrono::seconds>(2 * std::max(start.longest, start.good_took));
-  const Duration least = row_of(HangLimit::SpinningStart).length;
+  const Duration least = kSpinningStartFor;
   return start_patience(start.is_uneven ? least : std::max(least, twice), start.hung_restarts);
 }
 

@@ -4,6 +4,13 @@
 
 namespace fettle::core {
 
+std::string_view to_string(ProgressState state) {
+  constexpr auto kNames = std::to_array<std::string_view>(
+      {"idle", "working", "preparing", "asleep", "stalled", "hung"});
+  static_assert(kNames.size() == static_cast<std::size_t>(enum_last(ProgressState{})) + 1);
+  return kNames.at(static_cast<std::size_t>(state));
+}
+
 std::string_view to_string(Activity activity) {
   constexpr auto kNames = std::to_array<std::string_view>(
       {"none", "progress", "preparing", "computing", "spinning", "idle", "stopped"});

@@ -1,5 +1,5 @@
 // ActivityReport: what a node's processes do while its work waits, as its own host reads it
-// (detect/activity/node_activity.h). It is part of an opinion, so it holds no live numbers.
+// (detect/activity/assess.h). It is part of an opinion, so it holds no live numbers.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,17 @@
 
 namespace fettle::core {
 
-/// Opinions store both enums, so append only.
+/// The result of an Assessment. Opinions store these three enums, so append only.
+enum class ProgressState : std::uint8_t {
+  Idle,       // no work is known to wait
+  Working,    // it makes progress, or is busy with what may be one long job
+  Preparing,  // it starts, compiles, loads or downloads
+  Asleep,     // its engine was told to rest
+  Stalled,    // work waits, nothing explains that, and its limit is not over
+  Hung        // its limit is over
+};
+constexpr ProgressState enum_last(ProgressState /*any*/) { return ProgressState::Hung; }
+
 enum class Activity : std::uint8_t {
   None,  // no work has waited long enough to matter
   Progress,
@@ -50,6 +60,7 @@ struct ActivityReport {
   /// When the host confirms a hang. With Activity::None, that of a spin which began now. Nothing:
   /// the host cannot time it, so the observers' limits apply.
   std::optional<AppliedLimit> limit;
+  ProgressState state = ProgressState::Idle;
   friend bool operator==(const ActivityReport&, const ActivityReport&) = default;
 };
 
@@ -64,8 +75,10 @@ void fields(Archive& archive, ActivityReport& report) {
     }
   }
   archive(report.is, report.signs, report.works, report.limit);
+  since(archive, kGateAssessment, report.state);
 }
 
+std::string_view to_string(ProgressState state);
 std::string_view to_string(Activity activity);
 /// A clause, such as `its GPU rests`.
 std::string_view to_string(ActivitySign sign);

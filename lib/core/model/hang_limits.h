@@ -22,6 +22,7 @@ enum class HangLimit : std::uint8_t {
   Idle,
   IdleStart,
   SharedGpu,
+  // These have no rows of their own (row_of()).
   Computing,
   Preparing,
   SpinningStart
@@ -36,30 +37,26 @@ struct HangLimitRow {
 };
 
 inline constexpr auto kHangLimits = std::to_array<HangLimitRow>({
-    // Measured by detect/requests/pending.h, and without a load balancer by health/hangs.h.
+    // Where a node's host has no limit, health/hangs.h applies the first three.
     {"silence", std::chrono::minutes(10), "hang_after", "a request waits, and nothing progresses"},
-    // Measured by detect/requests/pending.h and repair/next/restart_policy.h.
     {"no_client", std::chrono::minutes(2), "hang_after",
      "nothing completes, and no client still waits"},
-    // Measured by detect/signals.h. Each row about counters lasts for at least kStepsOfAHang steps.
+    // Each row about counters lasts for at least kStepsOfAHang steps.
     {"counters", std::chrono::minutes(2), "longest_prefill",
-     "it has work, and its counters do not move"},
-    // All further rows are measured on the node's host (detect/activity/node_activity.h).
+     "it has work, and no counter or response shows progress"},
     {"steps", std::chrono::seconds(40), "longest_prefill",
      "it has work, its counters do not move, and its host sees no cause"},
     {"idle", std::chrono::seconds(20), "", "it has work, and its processes are idle or stopped"},
-    {"idle_start", std::chrono::seconds(60), "", "its start shows no work"},
+    {"start", std::chrono::seconds(60), "", "its start loads nothing more"},
     {"shared_gpu", std::chrono::seconds(100), "longest_prefill",
      "it has work, its counters do not move, and a neighbour may be using its GPU"},
-    {"computing", std::chrono::minutes(2), "longest_prefill",
-     "it has work, makes no progress, and may be compiling"},
-    {"preparing", std::chrono::minutes(10), "hang_after",
-     "it has work, and only compiles, loads or downloads"},
-    {"spinning_start", std::chrono::minutes(3), "", "its start loads nothing more"},
 });
 inline constexpr int kStepsOfAHang = 5;
 
 constexpr const HangLimitRow& row_of(HangLimit limit) {
+  if (limit == HangLimit::Computing) limit = HangLimit::Counters;
+  if (limit == HangLimit::Preparing) limit = HangLimit::Silence;
+  if (limit == HangLimit::SpinningStart) limit = HangLimit::IdleStart;
   return kHangLimits.at(static_cast<std::size_t>(limit));
 }
 
@@ -67,6 +64,8 @@ inline constexpr Duration kHangAfter = row_of(HangLimit::Silence).length;
 inline constexpr Duration kHangsWithoutClient = row_of(HangLimit::NoClient).length;
 inline constexpr Duration kHangsAfterNoProgress = row_of(HangLimit::Counters).length;
 inline constexpr Duration kIdleStartFor = row_of(HangLimit::IdleStart).length;
+/// The least limit of a start that spins, below kGateAssessment.
+inline constexpr Duration kSpinningStartFor = std::chrono::minutes(3);
 
 /// A row, with its length at one node.
 struct AppliedLimit {

@@ -25,6 +25,7 @@
 #include "core/detect/record/request_ledger.h"
 #include "core/detect/record/request_table.h"
 #include "core/detect/record/served_work.h"
+#include "core/model/assessment.h"
 #include "core/model/losses.h"
 
 namespace fettle::core {
@@ -103,6 +104,7 @@ struct WorkRecord {
   ProbeRecord probes;
   NodeConditions conditions;
   ProcessActivity activity;
+  Assessment assessment;
   BalancerRecord balancer{counters};
   OtherBalancers elsewhere;
   OtherParts parts;
