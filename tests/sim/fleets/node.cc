@@ -72,13 +72,30 @@ std::unique_ptr<gateway::ServerPort> Node::open(const Request* request, bool fre
                                                 gateway::ServerEvents& events) {
   const auto link = std::make_shared<Connection>(Connection{.events = &events, .request = request});
   connections_.emplace(++connections_made_, link);
-  if (request != nullptr && request->is_of_user()) {
-    ++play_.fates[request->id].attempts;
-    ++play_.fates[request->id].connections.at(index_);
-  }
+  if (request != nullptr && request->is_of_user()) count_attempt(*request);
   link->connected = !fresh && play_.clock.now() < std::exchange(idle_connection_until_, {});
   if (!link->connected) play_.clock.after(kHop, [this, link] { connect(link); });
   return std::make_unique<Port>(*this, connections_made_, link);
+}
+
+/// A request that has waited for long may move to a peer's queue, or leave a node that is held up.
+void Node::count_attempt(const Request& request) {
+  constexpr Instant kLongWait = seconds(100);
+  Play::Fate& fate = play_.fates[request.id];
+  ++fate.attempts;
+  ++fate.connections.at(index_);
+  const Instant now = play_.clock.now();
+  const Play::Attempt last = std::exchange(fate.newest, {index_, fate.tries, now});
+  const bool is_held_up = scenario_.look_alike == LookAlike::Neighbour ||
+                          scenario_.look_alike == LookAlike::Compilation;
+  if (fate.was_dropped && request.api == Api::Responses)
+    play_.violate("no harm: a request with a server's tool is sent again: " +
+                  request_name(request));
+  if (!play_.behind_fettle || scenario_.fault != Fault::None || is_held_up) return;
+  if (last.of_try == fate.tries && now - last.at >= kLongWait &&
+      (last.has_begun || last.node == index_))
+    play_.violate("no harm: a request that was not dropped is sent again: " +
+                  request_name(request));
 }
 
 void Node::connect(const Link& link) {
@@ -258,7 +275,7 @@ void Node::strike() {
   fault_ = fault;
   if (fault == Fault::DeadEngine) lose_engine(kEngineDead);
   // Ollama goes on listing the model of a runner that hangs while it loads.
-  if (stands() && std::exchange(loading_, false)) {
+  if (stands() && fault != Fault::StuckLoad && std::exchange(loading_, false)) {
     used_at_ = play_.clock.now();
     admit();
   }
@@ -333,7 +350,7 @@ bool Node::compiled_lately() const {
 }
 
 bool Node::is_stalled() const {
-  if (web_server_stands() || compiles_) return true;
+  if (web_server_stands() || compiles_ || fault_ == Fault::StuckLoad) return true;
   const auto shows = [](const Job& job) {
     return job.link->events != nullptr && job.request().is_plain_stream();
   };

@@ -103,6 +103,13 @@ class Node {
   [[nodiscard]] bool stands() const;
   /// Its engine has a request whose connection is open.
   [[nodiscard]] bool has_work() const;
+  /// Since when the oldest open request has waited that its engine will never begin.
+  [[nodiscard]] std::optional<Instant> ignores_since() const;
+  /// When it last ended a response. The response to a canary counts.
+  [[nodiscard]] Instant responded_at() const { return responded_at_; }
+  /// When its engine last computed or loaded for a user.
+  [[nodiscard]] Instant worked_for_users_at() const;
+  [[nodiscard]] bool loads_slowly() const { return loading_ && is_slow_load_; }
   /// Requests run, and each has its first token.
   [[nodiscard]] bool only_writes() const;
   /// A canary has run alone there before its fault, and another one since.
@@ -122,7 +129,8 @@ class Node {
     gateway::ServerEvents* events = nullptr;  // null: it is closed
     const Request* request = nullptr;
     bool connected = false;
-    std::uint32_t has_text = 0;  // tokens, in a request for a continuation
+    std::uint32_t has_text = 0;           // tokens, in a request for a continuation
+    std::optional<Instant> ignored_from;  // the engine will never begin its request
     bool has_head = false;
     bool is_held = false;  // its proxy reads nothing now
     // Not sent yet.
@@ -159,6 +167,7 @@ class Node {
   };
 
   // node.cc
+  void count_attempt(const Request& request);
   void connect(const Link& link);
   void closed(std::uint64_t number);
   /// Runs `task` once the web server is free, or with false when the process ends.
@@ -218,6 +227,8 @@ class Node {
   // node_engine.cc
   [[nodiscard]] double slowdown() const;
   void submit(const Link& link);
+  /// Returns true if the engine will never begin the request.
+  bool ignore(const Link& link);
   void enqueue(Job job);
   void admit();
   void load(const Request& request);
@@ -306,7 +317,10 @@ class Node {
   std::optional<int> model_;
   std::uint64_t runner_ = 1;
   bool loading_ = false;
+  bool is_slow_load_ = false;  // the newest
   Instant used_at_{0};
+  Instant responded_at_{0};
+  Instant used_by_users_at_{0};
   std::array<Instant, 2> cached_{};  // by model: what aborted loads have left in the page cache
 };
 

@@ -25,7 +25,7 @@ std::uint32_t Node::Job::stop() const {
 
 bool Node::stands() const {
   return fault_ == Fault::Hang || fault_ == Fault::FatalHang || fault_ == Fault::Freeze ||
-         fault_ == Fault::Spin;
+         fault_ == Fault::Spin || fault_ == Fault::StuckLoad;
 }
 
 double Node::slowdown() const {
@@ -68,6 +68,20 @@ bool Node::has_work() const {
   return std::ranges::any_of(running_, is_open) || std::ranges::any_of(waiting_, is_open);
 }
 
+std::optional<Instant> Node::ignores_since() const {
+  for (const auto& [number, link] : connections_) {
+    if (link->events != nullptr && link->ignored_from) return link->ignored_from;
+  }
+  return std::nullopt;
+}
+
+Instant Node::worked_for_users_at() const {
+  const auto is_of_user = [](const Job& job) { return job.request().is_of_user(); };
+  const bool works =
+      std::ranges::any_of(running_, is_of_user) || std::ranges::any_of(waiting_, is_of_user);
+  return works ? play_.clock.now() : used_by_users_at_;
+}
+
 bool Node::only_writes() const {
   return !running_.empty() &&
          std::ranges::all_of(running_, [](const Job& job) { return job.unread == 0; });
@@ -103,7 +117,17 @@ void Node::submit(const Link& link) {
   if (request.stream && scenario_.is_vllm()) {
     write(link, request.api == Api::Responses ? wire::opening_event(request) : "");
   }
-  enqueue(std::move(job));
+  if (!ignore(link)) enqueue(std::move(job));
+}
+
+bool Node::ignore(const Link& link) {
+  const Request& request = *link->request;
+  const bool drops =
+      request.is_dropped && !std::exchange(play_.fates[request.id].was_dropped, true);
+  if (drops) play_.note(name_, "FAULT: drops " + request_name(request));
+  if (drops || (fault_ == Fault::DeadModel && scenario_.is_for_dead_model(request)))
+    link->ignored_from = play_.clock.now();
+  return link->ignored_from.has_value();
 }
 
 /// A round ends with the step that is under way.
@@ -154,9 +178,16 @@ void Node::load(const Request& request) {
   model_ = request.model;
   loading_ = true;
   began_ = play_.clock.now();
-  set_busy(true);
+  const bool is_long =
+      began_ >= scenario_.fault_at && !std::exchange(play_.has_had_long_load, true);
+  is_slow_load_ = is_long && scenario_.look_alike == LookAlike::SlowDisk;
+  set_busy(!is_slow_load_);
+  if (is_long && scenario_.fault == Fault::StuckLoad)
+    return after(seconds(1), [this] { strike(); });
   Instant& cached = cached_.at(static_cast<std::size_t>(request.model));
-  const Instant takes = std::max<Instant>(scenario_.load_takes - cached, seconds(2));
+  const Instant takes = is_slow_load_
+                            ? scenario_.trouble_lasts
+                            : std::max<Instant>(scenario_.load_takes - cached, seconds(2));
   after(takes, [this, &cached, round = ++round_] {
     if (round != round_) return;
     cached = {};
@@ -242,6 +273,7 @@ void Node::begin_job(Job& job) {
   job.held = job.found = prefixes_.acquire(request);
   job.unread -= job.held;
   if (!request.is_of_user()) return;
+  play_.fates[request.id].newest.has_begun = true;
   play_.tally.computed += scenario_.cost(job.held, 0);
   if (!request.previous || std::exchange(play_.fates[request.id].was_read, true)) return;
   const std::uint32_t repeated = scenario_.repeated(request);
@@ -305,7 +337,9 @@ void Node::advance(Job& job) {
   job.written += written;
   job.held += job.reading + written;
   prefixes_.has_read(job.request(), job.held);
-  if (job.request().is_of_user()) play_.tally.computed += scenario_.cost(job.reading, written);
+  if (!job.request().is_of_user()) return;
+  play_.tally.computed += scenario_.cost(job.reading, written);
+  used_by_users_at_ = play_.clock.now();
 }
 
 bool Node::conclude(Job& job) {
@@ -321,7 +355,10 @@ bool Node::conclude(Job& job) {
     served_canary_.at(has_had_fault_ ? 1 : 0) = true;
   if (job.written < request.output()) {
     run_tool(job);
-  } else if (request.stream) {
+    return true;
+  }
+  responded_at_ = play_.clock.now();
+  if (request.stream) {
     write(job.link, wire::closing_events(request));
     job.link->end = Connection::End::Whole;
   } else {

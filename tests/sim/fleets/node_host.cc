@@ -11,7 +11,7 @@ constexpr double kMebibyte = 1024 * 1024;
 constexpr double kBareProcessBytes = 200 * kMebibyte, kClientBytes = kMebibyte / 16;
 // In bytes a second.
 constexpr double kLoadReads = 200 * kMebibyte, kLoadAllocates = 10 * kMebibyte;
-constexpr double kDownloadReceives = 5 * kMebibyte;
+constexpr double kDownloadReceives = 5 * kMebibyte, kSlowDiskReads = 4 * kMebibyte;
 
 constexpr double kLogLineBytes = 250, kLogEverySeconds = 10;
 constexpr Instant kPeakLasts = seconds(2);
@@ -45,8 +45,10 @@ void Node::update_meters() {
   const double share = 1 / (in_round_ ? round_cpu_slowdown_ : cpu_slowdown());
   meters_.cpu.set_rate(now, busy_since_ ? share : 0);
   meters_.core_wait.set_rate(now, busy_since_ ? 1 - share : 0);
-  meters_.loaded.set_rate(now, loads ? kLoadAllocates : 0);
-  meters_.disk.set_rate(now, loads ? kLoadReads : 0);
+  const double reads = loads_slowly() ? kSlowDiskReads : kLoadReads;
+  // The slow load maps its file, so its memory does not grow.
+  meters_.loaded.set_rate(now, loads && !loads_slowly() ? kLoadAllocates : 0);
+  meters_.disk.set_rate(now, loads ? reads : 0);
   meters_.downloaded.set_rate(now, downloads_ ? kDownloadReceives : 0);
   meters_.log_lines.set_rate(now, logs ? 1 / kLogEverySeconds : 0);
 }

@@ -35,11 +35,20 @@ inline std::string request_name(const Request& request) {
 }
 
 struct Play {
+  /// A connection that takes a request to a node.
+  struct Attempt {
+    std::size_t node = 0;
+    std::uint32_t of_try = 0;
+    Instant at{0};
+    bool has_begun = false;  // in the engine
+  };
   struct Fate {
     bool got_call = false;  // or a part of one that took too long to hold
     bool got_tokens = false;
     std::uint32_t tries = 0;     // by its client
     std::uint32_t attempts = 0;  // connections to nodes, in all tries
+    Attempt newest;
+    bool was_dropped = false;
     bool open = false;
     Instant asked_at{0};    // its first try
     bool was_read = false;  // an engine has begun with it
@@ -85,6 +94,7 @@ struct Play {
   Instant served_at{0};                  // the newest whole response
   std::optional<Instant> started_up_at;  // when a node's newest start came to serve
   std::size_t starting = 0;              // nodes
+  bool has_had_long_load = false;        // that of Fault::StuckLoad or LookAlike::SlowDisk
   Tally tally;
   Counts counts;
   std::uint64_t hash = 0;

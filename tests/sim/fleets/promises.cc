@@ -66,6 +66,7 @@ void Promises::try_ended(const Request& request, TryEnd end, const std::string& 
 void Promises::still_waits(const Request& request) {
   const Scenario& scenario = play_.scenario;
   const bool is_slow = scenario.fault == Fault::Slow || scenario.fault == Fault::StaysSlow;
+  if (request.is_dropped && !ignored_.must_end(request)) return;
   if (!play_.behind_fettle || is_slow || scenario.returns == Return::Never) return;
   if (play_.clock.now() < play_.fates[request.id].asked_at + kHeldFor ||
       scenario.has_fatal_request())
@@ -126,6 +127,7 @@ void Promises::restarts(const std::string& node, const std::string& reason) {
 void Promises::delivered(const core::Alert& alert, const std::string& title) {
   forecasts_.delivered(alert, title);
   clients_.delivered(alert);
+  ignored_.delivered(alert);
   if (alert.status == core::AlertStatus::Resolved) {
     critical_pages_.erase(alert.page);
     return;
@@ -188,13 +190,16 @@ void Promises::check(const core::State& state) {
   const Open open = open_requests();
   const Second minute = last(kMinute);
   const int troubled = minute.failed + minute.impatient + open.stuck;
-  const bool is_starved = (minute.served == 0 && is_held_up(*nodes_.front())) ||
+  const bool is_held =
+      is_held_up(*nodes_.front()) || std::ranges::any_of(nodes_, &Node::loads_slowly);
+  const bool is_starved = (minute.served == 0 && is_held) ||
                           open.starved + minute.impatient >= std::max(3, minute.served);
   if ((troubled > 0 && troubled >= minute.served) || is_starved) {
     may_alert_until_ = play_.clock.now() + seconds(kRecent);
   }
   check_told(state, open);
   clients_.check();
+  ignored_.check();
   forecasts_.check();
   check_fatal();
   seconds_.emplace_front();
@@ -210,12 +215,13 @@ void Promises::check_told(const core::State& state, const Open& open) {
   }
   outage_since_ = outage_since_.value_or(play_.clock.now());
   is_told_ = is_told_ || !critical_pages_.empty();
-  // The promise allows 130 s. Only a hang in a slot's prompt needs all of that.
+  // The promise allows 130 s. Only a stuck load and a hang in a slot's prompt need all of that.
   const auto hangs_in_prompt = [](const auto& node) {
     return node->stands() && !node->only_writes();
   };
   const bool is_late =
-      play_.scenario.slots != Slots::Never && std::ranges::any_of(nodes_, hangs_in_prompt);
+      play_.scenario.fault == Fault::StuckLoad ||
+      (play_.scenario.slots != Slots::Never && std::ranges::any_of(nodes_, hangs_in_prompt));
   if (play_.clock.now() < *outage_since_ + seconds(is_late ? 130 : kMinute + kRecent)) return;
   // Its failures are still recent when it is over, and its alert resolved.
   const bool serves_again = recent.served > 0 && std::ranges::any_of(nodes_, [](const auto& node) {

@@ -11,6 +11,7 @@
 #include "core/state/state.h"
 #include "tests/sim/fleets/client_record.h"
 #include "tests/sim/fleets/forecasts.h"
+#include "tests/sim/fleets/ignored_requests.h"
 #include "tests/sim/fleets/node.h"
 
 namespace fettle::sim::fleets {
@@ -72,6 +73,7 @@ class Promises {
   const Nodes& nodes_;
   ClientRecord clients_{play_};
   Forecasts forecasts_{play_, nodes_};
+  IgnoredRequests ignored_{play_, nodes_};
   std::deque<Second> seconds_{1};  // the newest first
   std::optional<Instant> outage_since_;
   bool is_told_ = false;  // that outage

@@ -10,6 +10,9 @@ namespace {
 
 /// For probes to notice what a rule needs, and for its order to arrive.
 constexpr Instant kReactsWithin = seconds(20);
+/// The limit of a hang is the whole wait, so its restart follows at once.
+constexpr Instant kRestartsWithin = seconds(3);
+constexpr Instant kIdleLimit = seconds(20), kSpinLimit = seconds(40), kLongLimit = minutes(2);
 
 }  // namespace
 
@@ -43,7 +46,7 @@ void RepairTimes::check() {
 }
 
 std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const {
-  if (node.is_restarting()) return std::nullopt;
+  if (node.is_restarting()) return limit_of_stop(node);
   if (const Node* worker = node.worker()) {
     if (worker->is_off() || worker->is_restarting()) return std::nullopt;
     if (const auto limit = limit_of_parts(node)) return limit;
@@ -52,17 +55,33 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const 
   if (node.fault() == Fault::HungStart) {
     // A GPU that cannot be read may be working, so such a start keeps its `start_period`.
     const bool is_read = play_.scenario.host != HostKind::UnreadableLoad;
-    return Limit{"a hung start", (is_read ? seconds(60) : minutes(18)) + kReactsWithin};
+    return Limit{"a hung start",
+                 is_read ? seconds(60) + kRestartsWithin : minutes(18) + kReactsWithin};
   }
   if (node.fault() == Fault::SpinningStart) return limit_of_spinning_start();
   if (node.stands() && node.has_work()) return limit_of_hang(node);
+  if (node.fault() == Fault::DeadModel) return limit_of_dead_model(node);
   return node.fault() == Fault::StaysSlow ? limit_of_slowness(node) : std::nullopt;
+}
+
+/// A hang that the node's own host has confirmed gets no time to stop by itself.
+std::optional<RepairTimes::Limit> RepairTimes::limit_of_stop(const Node& node) const {
+  if (!node.stands() || !play_.scenario.sees_processes) return std::nullopt;
+  return Limit{"a hung process that ignores its stop", seconds(1)};
+}
+
+/// The time counts while its requests wait and the node does no other user's work.
+std::optional<RepairTimes::Limit> RepairTimes::limit_of_dead_model(const Node& node) const {
+  const bool is_idle = play_.clock.now() - node.worked_for_users_at() >= seconds(1) &&
+                       play_.scenario.host != HostKind::UnreadableLoad;
+  if (!is_idle || !node.ignores_since()) return std::nullopt;
+  return Limit{"a dead model", kLongLimit + kReactsWithin};
 }
 
 /// Any other fault has the limits of a node on one host.
 std::optional<RepairTimes::Limit> RepairTimes::limit_of_parts(const Node& head) const {
   const Node& worker = *head.worker();
-  if (worker.is_frozen()) return Limit{"a stopped worker", seconds(30)};
+  if (worker.is_frozen()) return Limit{"a stopped worker", kIdleLimit + kRestartsWithin};
   if (play_.scenario.fault == Fault::FailingStarts && head.has_had_fault() && !head.is_sound() &&
       !head.start_works()) {
     // The patience doubles with each restart, so it grows by the time that the earlier ones had.
@@ -96,7 +115,8 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of_slowness(const Node& nod
 
 RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
   const Scenario& scenario = play_.scenario;
-  if (scenario.sees_processes && node.is_frozen()) return {"a stopped process", seconds(30)};
+  if (scenario.sees_processes && node.is_frozen())
+    return {"a stopped process", kIdleLimit + kRestartsWithin};
   // vLLM does not show whether its step prepares a picture.
   const bool shows_step =
       scenario.slots == Slots::AtOnce || (scenario.is_vllm() && !scenario.has_pictures());
@@ -108,7 +128,8 @@ RepairTimes::Limit RepairTimes::limit_of_hang(const Node& node) const {
       !node.has_neighbour())
     return limit_of_spin(node);
   if (scenario.sees_processes && is_idle) {
-    return {"an idle hang", seconds(40) + kReactsWithin};
+    if (node.fault() == Fault::StuckLoad) return {"a stuck load", kLongLimit + kRestartsWithin};
+    return {"an idle hang", kIdleLimit + kRestartsWithin};
   }
   // `hang_after` may count only from the second canary that timed out.
   constexpr Instant kTwoCanaries = seconds(150);
@@ -120,10 +141,10 @@ RepairTimes::Limit RepairTimes::limit_of_spin(const Node& node) const {
   // A head that only relays has no GPU, and its worker gets no work.
   const bool starves_worker = node.only_relays() && !scenario.parts->worker_fails;
   if (scenario.spins_without_gpu || (starves_worker && scenario.has_gpu()))
-    return {"a spin beside an idle GPU", minutes(2) + kReactsWithin};
+    return {"a spin beside an idle GPU", kLongLimit + kRestartsWithin};
   const bool is_unclear = scenario.hides_gpu_owner() || scenario.host == HostKind::UnreadableLoad ||
                           scenario.host == HostKind::SharedGpu;
-  return {"a hang in a response", is_unclear ? seconds(130) : seconds(40) + kReactsWithin};
+  return {"a hang in a response", (is_unclear ? seconds(100) : kSpinLimit) + kRestartsWithin};
 }
 
 /// The good start ended with its first served request, for which Ollama loaded a model.
@@ -132,7 +153,7 @@ RepairTimes::Limit RepairTimes::limit_of_spinning_start() const {
   const Instant good = scenario.start_takes + kReactsWithin +
                        (scenario.is_ollama() ? scenario.load_takes : Instant{0});
   const Instant busy = scenario.busy_host.until - scenario.busy_host.from;
-  return {"a spinning start", std::max<Instant>(2 * good, minutes(3)) + busy + kReactsWithin};
+  return {"a spinning start", std::max<Instant>(2 * good, seconds(60)) + busy + kRestartsWithin};
 }
 
 std::optional<RepairTimes::Limit> RepairTimes::limit_of_exit(const Node& node) const {

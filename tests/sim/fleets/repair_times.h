@@ -36,6 +36,8 @@ class RepairTimes {
 
   [[nodiscard]] std::optional<Limit> limit_of(const Node& node) const;
   [[nodiscard]] std::optional<Limit> limit_of_parts(const Node& head) const;
+  [[nodiscard]] std::optional<Limit> limit_of_stop(const Node& node) const;
+  [[nodiscard]] std::optional<Limit> limit_of_dead_model(const Node& node) const;
   [[nodiscard]] Limit limit_of_hang(const Node& node) const;
   [[nodiscard]] Limit limit_of_spin(const Node& node) const;
   [[nodiscard]] Limit limit_of_spinning_start() const;

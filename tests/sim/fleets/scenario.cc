@@ -498,6 +498,19 @@ std::string in_words(const Compilation& plan) {
   return out.str();
 }
 
+std::string look_alike_in_words(const Scenario& scenario) {
+  constexpr std::array kWords{"",
+                              "a long prompt",
+                              "a busy neighbour",
+                              "",
+                              "a slow disk",
+                              "a silent tool call",
+                              "a server's long tool",
+                              "a long queue"};
+  if (scenario.look_alike == LookAlike::Compilation) return in_words(scenario.compilation);
+  return kWords.at(static_cast<std::size_t>(scenario.look_alike));
+}
+
 std::string members_in_words(const Scenario& scenario) {
   if (scenario.members == 1) return "";
   const std::string count = "; " + std::to_string(scenario.members) + " gateways, users ";
@@ -523,7 +536,10 @@ std::string parts_in_words(const Scenario& scenario) {
 Scenario::Scenario(std::uint64_t drawn_from, bool in_parts) : seed(drawn_from) {
   if (in_parts) parts.emplace();
   Drawing(*this).draw();
-  if (!in_parts) draw_unseen_fault(*this);
+  if (!in_parts) {
+    draw_unseen_fault(*this);
+    draw_long_wait(*this);
+  }
   last_request_at = std::ranges::max(requests, {}, &Request::at).at;
 }
 
@@ -537,7 +553,8 @@ std::string to_string(const Request& request) {
   constexpr std::array kClients{"waits", "gives up", "is an SDK", "is an agent"};
   std::ostringstream out;
   out.precision(3);
-  out << (request.fatal ? "FATAL " : "") << (request.stream ? "streamed " : "unstreamed ")
+  out << (request.fatal ? "FATAL " : "") << (request.is_dropped ? "DROPPED " : "")
+      << (request.stream ? "streamed " : "unstreamed ")
       << kApis.at(static_cast<std::size_t>(request.api)) << ", prompt " << request.prompt;
   if (request.shared > 0) out << ", shared " << request.shared;
   if (request.previous) out << ", follows #" << *request.previous;
@@ -573,10 +590,7 @@ std::string to_string(const Scenario& scenario) {
       << "; host: " << kHostNames.at(static_cast<std::size_t>(scenario.host))
       << members_in_words(scenario) << parts_in_words(scenario)
       << "; fault: " << kFaultNames.at(static_cast<std::size_t>(scenario.fault));
-  if (scenario.look_alike == LookAlike::LongPrompt) out << ", but a long prompt";
-  if (scenario.look_alike == LookAlike::Neighbour) out << ", but a busy neighbour";
-  if (scenario.look_alike == LookAlike::Compilation)
-    out << ", but " << in_words(scenario.compilation);
+  if (scenario.look_alike != LookAlike::None) out << ", but " << look_alike_in_words(scenario);
   if (scenario.fault == Fault::None) return out.str();
   constexpr std::array kUnseen{"", " for rare users", " for one model", " by a playbook"};
   out << kUnseen.at(static_cast<std::size_t>(scenario.unseen));

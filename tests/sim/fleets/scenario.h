@@ -49,21 +49,25 @@ enum class Fault : std::uint8_t {
   Errors,
   FatalCrash,  // one request ends each node that reads it
   FatalHang,
-  Spin,           // a hang with busy processes, which only a restart ends
-  StaysSlow,      // until a restart
-  FailingStarts,  // a crash, after which no start works for `trouble_lasts`
-  HungStart,      // a crash, after which the next start does nothing
-  SlowStart,      // a crash, after which a start works for `trouble_lasts`
-  SharedGpu,      // all nodes crash, and a start fails if another is under way
-  Restart,        // by an operator
-  SpinningStart,  // a good start, later a crash, and then a start that is busy and never ends
-  LongDownload    // a crash, after which a start downloads for `trouble_lasts`
+  Spin,            // a hang with busy processes, which only a restart ends
+  StaysSlow,       // until a restart
+  FailingStarts,   // a crash, after which no start works for `trouble_lasts`
+  HungStart,       // a crash, after which the next start does nothing
+  SlowStart,       // a crash, after which a start works for `trouble_lasts`
+  SharedGpu,       // all nodes crash, and a start fails if another is under way
+  Restart,         // by an operator
+  SpinningStart,   // a good start, later a crash, and then a start that is busy and never ends
+  LongDownload,    // a crash, after which a start downloads for `trouble_lasts`
+  DroppedRequest,  // a node takes one request and never begins it; its counters leave it out
+  DeadModel,       // the same for all requests of one model or path, until a restart
+  StuckLoad        // the next load of a model never ends, and all requests wait behind it
 };
 inline constexpr std::array kFaultNames{
-    "none",         "kill",       "dead_engine",    "hang",         "freeze",
-    "runner_death", "slow",       "errors",         "fatal_crash",  "fatal_hang",
-    "spin",         "stays_slow", "failing_starts", "hung_start",   "slow_start",
-    "shared_gpu",   "restart",    "spinning_start", "long_download"};
+    "none",         "kill",       "dead_engine",    "hang",          "freeze",
+    "runner_death", "slow",       "errors",         "fatal_crash",   "fatal_hang",
+    "spin",         "stays_slow", "failing_starts", "hung_start",    "slow_start",
+    "shared_gpu",   "restart",    "spinning_start", "long_download", "dropped_request",
+    "dead_model",   "stuck_load"};
 
 /// Where all nodes of a fleet run.
 enum class HostKind : std::uint8_t {
@@ -101,9 +105,13 @@ struct Compilation {
 /// What resembles a fault in a healthy fleet.
 enum class LookAlike : std::uint8_t {
   None,
-  LongPrompt,  // it takes up to ten minutes
-  Neighbour,   // another program slows the first node down
-  Compilation  // in the first node's next step from `fault_at` on
+  LongPrompt,   // it takes up to ten minutes
+  Neighbour,    // another program slows the first node down
+  Compilation,  // in the first node's next step from `fault_at` on
+  SlowDisk,     // the next load of a model takes `trouble_lasts`, and needs no CPU
+  SilentCall,   // the engine sends a tool call only when it is whole, after minutes
+  ServerTool,   // the server runs a tool for minutes, while its engine is idle
+  LongQueue     // so many requests come at once that the last ones wait for minutes
 };
 
 /// A variant of a fault that no probe shows.
@@ -171,6 +179,7 @@ struct Request {
   std::uint32_t picture_bytes = 0;
   Instant preparation{0};  // of its picture or video
   bool fatal = false;
+  bool is_dropped = false;  // by the first node that gets it
   Client client = Client::Waits;
   Instant patience{0};
 
@@ -301,6 +310,11 @@ struct Scenario {
     return unseen != Unseen::No &&
            (!request.is_of_user() || (unseen == Unseen::OneModel && request.model == 0));
   }
+  /// Fault::DeadModel hits this request: Ollama's second model, or elsewhere the rarer path.
+  [[nodiscard]] bool is_for_dead_model(const Request& request) const {
+    if (is_ollama()) return request.model == 1;
+    return (request.api == Api::Embeddings) != (traffic == Traffic::Embeddings);
+  }
   /// The member whose proxy gets a try that begins at `now`.
   [[nodiscard]] std::size_t entry_of(const Request& request, Instant now) const;
   /// The tokens of its prompt that the turn before it had too.
@@ -315,6 +329,8 @@ struct Scenario {
 
 /// Replaces the fault and the users of some scenarios with one node.
 void draw_unseen_fault(Scenario& scenario);
+/// Gives some other scenarios requests that wait for minutes, with a fault or for a good reason.
+void draw_long_wait(Scenario& scenario);
 
 std::string to_string(const Request& request);
 std::string to_string(const Scenario& scenario);

@@ -162,6 +162,7 @@ bool Site::is_settled() const {
     if (play_.scenario.returns == Return::Never && node->starts() >= kStartsInVain) return true;
     if (node->is_sound()) return known.admin == core::Admin::InService && !is_bad(known.verdict);
     if (repair_times_.awaits(*node)) return false;
+    if (node->fault() == Fault::DeadModel) return !node->ignores_since();
     // Nothing shows the fault of an Ollama that nobody uses.
     return (play_.scenario.is_ollama() && !is_bad(known.verdict) && !node->has_work()) ||
            next_act(engine_.state(), node->name()).what == core::NextAct::What::Operator;
