@@ -126,7 +126,7 @@ Time node_due(const State& state, const std::string& name, const NodeState& node
   return std::min({starts, node.weigh_at, node.mute_at, waiting_due(state, node),
                    maintenance_due(node), reminder_due(state, node), blind_due(state, name, node),
                    unsent_due(state, name, node), node.planned_stop.until, start_due(node),
-                   operator_stop_due(state, name)});
+                   operator_stop_due(state, name), backlog_due(node)});
 }
 
 Time due_of_run(const State& state, const RunRow& row) {
@@ -165,8 +165,9 @@ void pass_time(Applying& ap) {
     const std::string& name = row.key;
     NodeState& node = ap.state.nodes.at(name);
     ap.news.nodes.insert(name);
-    if (std::min({node.mute_at, node.planned_stop.until, start_due(node)}) <= ap.state.now ||
-        (is_stalled(node) && node.hung_at <= ap.state.now)) {
+    const Time verdict_due =
+        std::min({node.mute_at, node.planned_stop.until, start_due(node), backlog_due(node)});
+    if (verdict_due <= ap.state.now || (is_stalled(node) && node.hung_at <= ap.state.now)) {
       update_verdict(ap, name);
       ap.touched.insert(node.service);
     }

@@ -200,13 +200,14 @@ bool is_not_taken(const State& state, const ServiceSpec& service, const NodeStat
          !canary_ever_passed(state, service);
 }
 
-void watch_silence(const State& state, const ServiceSpec& service, NodeState& node) {
+void watch_silence(const State& state, const ServiceSpec& service, NodeState& node,
+                   bool queue_moves) {
   const auto all = state.canaries.find(service.name);
   const auto engine = node.answers.find({FaultClass::Progress, From::Turn});
   const bool goes_on = engine != node.answers.end() && engine->second.verdict == Verdict::Healthy;
   const bool alone = node.canary.how == CanaryStand::How::Silent && all != state.canaries.end() &&
                      all->second.passes > 0 && !goes_on;
-  if (!alone) {
+  if (!alone || (state.level >= kGateAssessment && queue_moves)) {
     node.mute = false;
     node.mute_at = kNever;
   } else if (!node.mute && node.mute_at == kNever) {

@@ -29,15 +29,16 @@ bool canary_ever_passed(const State& state, const ServiceSpec& service);
 /// the engine does not take this question. A stream that begins and then fails is no such refusal.
 bool is_not_taken(const State& state, const ServiceSpec& service, const NodeState& node);
 
-/// Sets NodeState::mute and mute_at.
-void watch_silence(const State& state, const ServiceSpec& service, NodeState& node);
+/// Sets NodeState::mute and mute_at. `queue_moves`: as Witness has it.
+void watch_silence(const State& state, const ServiceSpec& service, NodeState& node,
+                   bool queue_moves);
 
 /// What a quorum of canaries says of the node, beside its users and its peers.
 ///
 /// A canary that fails takes the node down if one passed there before and users are not served, or
 /// if users get errors too. Else it only degrades the node. A canary without any answer outweighs
-/// served users after a minute in which most peers were well, unless the engine's counters go on:
-/// something in front of the engine may answer them.
+/// served users after a minute in which most peers were well, because something in front of the
+/// engine may answer them. It does not while the engine's counters or its queue move.
 ///
 /// An error or an empty body under status 200 outweighs served users: the log shows only the 200.
 ///

@@ -64,6 +64,7 @@ Witness witness_of(const State& state, const std::string& node) {
   Witness witness;
   each_view(state, node, [&witness](const ServerView& server) {
     witness.answers = witness.answers || server.evidence == Evidence::Answers;
+    witness.queue_moves = witness.queue_moves || server.queue_moves;
     witness.fails = witness.fails || server.evidence == Evidence::Fails;
     witness.waits = witness.waits || server.evidence == Evidence::Waits;
     witness.avoids = witness.avoids || server.convicted != Conviction::None ||

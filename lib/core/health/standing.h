@@ -27,6 +27,7 @@ bool serves_nobody(Standing standing);
 /// What the living directors of a node's service see of real requests to it, taken together.
 struct Witness {
   bool answers = false;
+  bool queue_moves = false;  // as ServerView has it
   bool fails = false;
   bool waits = false;
   /// Requests have failed or stood still there, so a load balancer keeps new ones away. Then no

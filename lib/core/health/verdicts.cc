@@ -7,6 +7,7 @@
 #include "core/health/agreement.h"
 #include "core/health/agreement_hints.h"
 #include "core/health/assignment.h"
+#include "core/health/backlog.h"
 #include "core/health/canaries.h"
 #include "core/health/canary_hints.h"
 #include "core/health/diagnoses.h"
@@ -237,6 +238,8 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
       answer = after_exit(node, question, answer);
     node.answers[question] = {answer.verdict, answer.cause};
     answer = weigh_warning(state, service, node, question, answer);
+    const bool outweighed = responses_outweigh(state, name, question, answer);
+    if (outweighed) answer = {Verdict::Healthy, Outcome::Pass, quorum};
     const bool by_quorum = answer.votes >= quorum;
     // That a process lives and its hardware is sound does not show that the node serves.
     const bool of_host = host_reports && question.from == From::Host;
@@ -245,7 +248,7 @@ Whole weigh_all(const State& state, const ServiceSpec& service, const std::strin
     gone = gone || (question.from == From::Each && answer.verdict == Verdict::Down);
     if (canary) {
       whole.awaits_canary = answer.verdict == Verdict::Unknown;
-      node.canary_passed = node.canary_passed || passed;
+      node.canary_passed = node.canary_passed || (passed && !outweighed);
       if (!hangs_for_users(state, name)) answer = beside_others(state, service, name, answer);
       answer = weigh_difference(state, name, answer);
     }
@@ -376,10 +379,12 @@ void weigh_node(Applying& ap, const ServiceSpec& service, const std::string& nam
   const bool start_reports = needs_start_reports(node);
   const bool was_stalled = is_stalled(node);
   const bool was_down = node.verdict == Verdict::Down;
-  watch_silence(ap.state, service, node);
+  follow_backlog(ap.state, node);
   Witness witness = witness_of(ap.state, name);
+  watch_silence(ap.state, service, node, witness.queue_moves);
   witness.answers = witness.answers && !node.mute;
   Whole whole = weigh_all(ap.state, service, name, node, witness.waits && !witness.answers);
+  follow_wrong_result(ap.state, service, node);
   watch_blindness(ap.state, service, node);
   Answer& worst = whole.worst;
   node.convicted = conviction_of(ap.state, service, name);

@@ -61,6 +61,9 @@ struct ServerView {
   bool serving = false;   // it has served this load balancer's users lately, and is not suspected
   std::optional<Measurement> measurement{};  // that began the suspicion
   SharedWork work{};
+  /// With Evidence::Answers: since its probes began to fail, requests that had to wait have got
+  /// successful responses. So the probes wait in a queue that moves.
+  bool queue_moves = false;
   friend bool operator==(const ServerView&, const ServerView&) = default;
 };
 
@@ -72,6 +75,7 @@ void fields(Archive& ar, ServerView& v) {
   since(ar, kGateDivert, v.suspected, v.convicted, v.diverted, v.serving);
   since(ar, kGateMeasurements, v.measurement);
   since(ar, kGateSharedWork, v.work);
+  since(ar, kGateAssessment, v.queue_moves);
 }
 
 }  // namespace fettle::core

@@ -12,7 +12,8 @@ NodeBrief brief_of(const NodeState& node) {
   const bool counts = node.start_until.ns != 0 || node.reminded.ns != 0 ||
                       node.blind_since.ns != 0 || node.unsent_since.ns != 0;
   const bool ends = node.weigh_at != kNever || node.mute_at != kNever || is_stalled(node) ||
-                    node.waits_until.ns != 0 || node.start.hangs_at != kNever;
+                    node.waits_until.ns != 0 || node.start.hangs_at != kNever ||
+                    backlog_due(node) != kNever;
   const bool planned =
       is_planned_stop(node) || node.planned_stop.until != kNever || node.intended_stop || node.stop;
   // Whether it may serve depends on how many of its peers do.

@@ -106,6 +106,7 @@ void fields(Archive& ar, NodeState& v) {
   since(ar, kGateStopTable, v.intended_stop, v.owed_return);
   since(ar, kGateOperatorStop, v.stop);
   since(ar, kGateParts, v.parts);
+  since(ar, kGateAssessment, v.backlog_until, v.wrong_result);
 }
 template <typename Archive>
 void fields(Archive& ar, TimelineEntry& v) {

@@ -1,6 +1,7 @@
 // NodeState: what the replicated engine knows of one node, as plain data.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -242,7 +243,18 @@ struct NodeState {
   bool owed_return = false;  // a freeze has cut its drain short, and does not hold back its return
   std::optional<OperatorStop> stop;
   PartsState parts;
+  /// Until then its responses count in the place of probes that wait (health/backlog.h). Zero: it
+  /// has had no recent fault.
+  Time backlog_until;
+  bool wrong_result = false;  // its canary has had one, and has not passed since
 };
+
+/// When a node that is healthy only by its responses must be weighed again; kNever: it is not.
+inline Time backlog_due(const NodeState& node) {
+  if (node.backlog_until == Time{} || node.verdict != Verdict::Healthy) return kNever;
+  const auto fails = [](const auto& answer) { return is_bad(answer.second.verdict); };
+  return std::ranges::any_of(node.answers, fails) ? node.backlog_until : kNever;
+}
 
 inline bool is_held_stopped(const NodeState& node) {
   return node.halted && !node.stopped_by.empty();

@@ -29,6 +29,70 @@ class UnderLoad : public Waiting {
   }
 };
 
+/// The only node comes back from a crash, and its canary waits behind the requests that piled up.
+class Backlog : public WaitingAlone {
+ protected:
+  static constexpr Question kPort{FaultClass::Reachability, From::Each};
+  void crashes_and_listens() {
+    say("a", kPort, Verdict::Down, Outcome::Refused);
+    say("a", kCanary, Verdict::Unknown, Outcome::CannotProbe);
+    say("a", kPort, Verdict::Healthy, Outcome::Pass);
+  }
+  void serves(bool queue_moves = true) {
+    users("a", Verdict::Healthy, Outcome::Pass);
+    story.shows("m1", {{"a", {.evidence = Evidence::Answers, .queue_moves = queue_moves}}});
+    story.live(Duration{0});
+  }
+};
+
+TEST_F(Backlog, ResponsesEndTheFaultAndOnlyALastingOverloadIsANewOne) {
+  story.acts[kRestartUnit] = TaskState::Done;
+  crashes_and_listens();
+  const auto crash = story.node("a").incident;
+  ASSERT_TRUE(crash);
+  serves(false);
+  ASSERT_EQ(verdict("a"), Verdict::Down) << "something in front of the engine may respond";
+  serves();
+  EXPECT_EQ(verdict("a"), Verdict::Healthy);
+  times_out("a");
+  story.live(minutes(29));
+  EXPECT_EQ(verdict("a"), Verdict::Healthy);
+  EXPECT_FALSE(story.node("a").incident);
+  story.live(minutes(2));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_NE(story.node("a").incident, crash);
+}
+
+TEST_F(Backlog, ResponsesOutweighAHealthPathThatWaitsButNoClosedPort) {
+  crashes_and_listens();
+  say("a", kPort, Verdict::Down, Outcome::Timeout);
+  serves();
+  EXPECT_EQ(verdict("a"), Verdict::Healthy);
+  say("a", kPort, Verdict::Down, Outcome::Refused);
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+}
+
+TEST_F(Backlog, ResponsesOutweighNoWrongResultEvenOfTheProcessBefore) {
+  say("a", kCanary, Verdict::Down, Outcome::Nonsense);
+  serves();
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+  crashes_and_listens();
+  serves();
+  EXPECT_EQ(verdict("a"), Verdict::Down);
+  passes("a");
+  crashes_and_listens();
+  serves();
+  EXPECT_EQ(verdict("a"), Verdict::Healthy);
+}
+
+TEST_F(UnderLoad, ACanaryThatWaitsInAMovingQueueNeverOutweighsResponses) {
+  story.shows("m1", {{"a", {.evidence = Evidence::Answers, .queue_moves = true}}});
+  times_out("a");
+  story.live(minutes(30));
+  EXPECT_EQ(verdict("a"), Verdict::Degraded);
+  EXPECT_FALSE(is_out("a"));
+}
+
 TEST_F(UnderLoad, ANodeThatServesStaysHealthyUntilItAloneIsLate) {
   queued(kCanary);
   story.live(minutes(5));

@@ -235,6 +235,7 @@ void Progress::worked(Time at) {
 
 void Progress::served(bool streamed, Time began, std::uint64_t model, Time at) {
   worked(newest_.served = newest_.responded = worked_[model] = at);
+  if (at - began >= kPatienceMin) newest_.served_late = at;
   if (streamed) newest_.streamed = at;
   newest_.served_began = std::max(newest_.served_began, began);
 }

@@ -63,6 +63,7 @@ class Progress {
   struct Newest {
     Time work;                  // of any kind: this is the node's progress
     Time served, served_began;  // a user's response grew or completed; the latest start of any
+    Time served_late;           // that request was kPatienceMin old or older
     Time streamed;              // that was a stream which had tokens before
     Time engine;                // a canary passed, or the counters moved
     Time responded;             // or only the counters showed a response, perhaps to a GET

@@ -332,6 +332,7 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
   view.evidence = probes_.evidence(*record_, silence_, of_peers(&JudgedNode::silence_),
                                    found_.peers_served_at, now);
+  view.queue_moves = view.evidence == Evidence::Answers && probes_.queue_moves(progress().newest());
   pending_.describe(
       {.at = now,
        .runs = runs,

@@ -26,6 +26,11 @@ class ProbeCheck {
   /// `peer_served_at`: the newest progress of a user's response at any peer.
   Evidence evidence(const WorkRecord& node, const SilenceTest& silence,
                     const Peers<SilenceTest>& peers, Time peer_served_at, Time now);
+  /// ServerView::queue_moves, at a node whose evidence is Answers.
+  [[nodiscard]] bool queue_moves(const Progress::Newest& newest) const {
+    return newest.served_late >= std::max(since_, newest.served - kSpeaksFor) &&
+           (!refuses_ || newest.served_began >= since_);
+  }
 
  private:
   std::map<std::string, Time> failing_;  // by probe: its newest failure

@@ -49,6 +49,7 @@ DirectorView bounded(const State& state, const std::string& host, const std::str
   for (auto& [node, server] : view.servers) {
     server.work = needed_work(state, state.nodes.at(node), host, needs_use, std::move(server.work));
     if (state.level < kGateProofOfHang) server.pending = Pending::Unknown;
+    if (state.level < kGateAssessment) server.queue_moves = false;
     server.serving = server.serving && several;
     if (state.level < kGateDivert) {
       server.suspected = DivertCause::None;

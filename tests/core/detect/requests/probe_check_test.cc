@@ -233,6 +233,19 @@ TEST_F(ProbesFail, FailuresCallForAtMostTenPollsASecond) {
   EXPECT_EQ(polls, 20);
 }
 
+TEST_F(ProbesFail, TheQueueMovesOnceTheNewProcessServesRequestsThatHaveWaited) {
+  after(seconds(10), "abc");
+  probe(Outcome::Refused);
+  complete("a", seconds(5));
+  EXPECT_FALSE(after(seconds(1)).queue_moves) << "that was the old process";
+  after(seconds(40));
+  EXPECT_FALSE(after(seconds(5), "a").queue_moves) << "a probe would not wait there";
+  complete("a", seconds(3));
+  EXPECT_TRUE(after(seconds(1)).queue_moves);
+  begin("a");
+  EXPECT_FALSE(after(seconds(10), "bc").queue_moves);
+}
+
 TEST_F(ProbesFail, AGetSpeaksForNobody) {
   probe(Outcome::Timeout);
   complete("a", milliseconds(1), false);
