@@ -1,6 +1,6 @@
 // The node's processes on its own host. Happy path: they live → Pass, with what they use.
 // Failures: the main process has ended (core::ProcessExit). Whether they hang is for
-// core::NodeActivity, which gets their samples. Without a unit or container there is nothing to
+// core::assess(), which reads their samples. Without a unit or container there is nothing to
 // see. A node that is being stopped or is paused fails at once; the report says so
 // (core::StopJudge).
 #include <algorithm>

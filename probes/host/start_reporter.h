@@ -1,5 +1,5 @@
 // StartReporter: makes the core::StartReport of one node, from what its probe `process` reads.
-// core::NodeActivity adds what the start does. Work loop only.
+// core::ActivityRecorder adds what the start does. Work loop only.
 #pragma once
 
 #include <optional>

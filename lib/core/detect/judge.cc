@@ -174,13 +174,14 @@ bool Judge::note_findings(NodeState& node, ProbeState& probe, const Sample& samp
     return std::exchange(probe.findings.activity, {}) != ActivityReport{};
   Findings now;
   if (outcome == Outcome::NoProgress && is_progress(probe.spec.question())) {
-    now = signals_.frozen(sample.node);
+    now.frozen = signals_.assessment(sample.node).counters.frozen;
+    now.rank_frozen = signals_.assessment(sample.node).counters.rank_frozen;
   }
   if (is_progress(probe.spec.question())) now.limit = signals_.limit(sample.node);
   if (probe.spec.kind == "process") {
-    const NodeActivity& activity = signals_.activity(sample.node);
-    now.frozen = outcome == Outcome::NoProgress && activity.hangs_by_counters();
-    now.activity = activity.report();
+    now.frozen = outcome == Outcome::NoProgress &&
+                 signals_.assessment(sample.node).hangs_by(Assessment::Evidence::Counters);
+    now.activity = signals_.report(sample.node);
   }
   now.one_runner = outcome == Outcome::NoProgress && sample.step.one_runner;
   now.host_cause = canary && speeds().at(node.service).has_host_cause(sample.node);

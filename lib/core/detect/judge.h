@@ -105,7 +105,7 @@ class Judge {
 
   /// The node's opinion under a new sequence, for news that travels with it. Nothing: it has none.
   std::optional<Opinion> reissue(const std::string& name, Time now);
-  /// See NodeActivity::gpu_failed().
+  /// See ActivityRecorder::gpu_failed().
   void gpu_failed(const std::string& node) { signals_.gpu_failed(node); }
   /// See Signals::warnings().
   std::map<std::string, std::string> warnings() const { return signals_.warnings(); }

@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "core/detect/activity/assess.h"
+
 namespace fettle::core {
 
 Signals::Node& Signals::node_of(const std::string& service, const std::string& name) {
@@ -20,8 +22,6 @@ void Signals::watch(const std::vector<Watch>& watches) {
   for (const Watch& watch : watches) {
     names.insert(watch.node);
     Node& node = node_of(watch.service, watch.node);
-    const auto reader = std::ranges::find(watch.probes, kProgress, &ProbeSpec::question);
-    node.options = reader == watch.probes.end() ? std::nullopt : std::optional(reader->options);
     node.record->watch(watch);
     if (std::ranges::count(watch.probes, "process", &ProbeSpec::kind) == 0) {
       node.activity.reset();
@@ -48,17 +48,15 @@ Outcome Signals::outcome(const std::string& service, const Question& question, c
   record.probed(question, sample, seen);
   if (!sample.untimed) speeds_[service].observe(question, sample, record.conditions);
   if (node.activity) node.activity->probed(question, sample, seen);
-  if (is_progress(question)) {
-    if (seen != Outcome::Pass) return counters_unread(node, sample, seen);
-    if (const auto counters = EngineCounters::in(sample.readings); counters.running) {
-      speeds_[service].loaded(sample.node, counters.requests(), node.observers);
-    }
-    return progress(node, sample);
+  record.assessment = assess(record);
+  if (is_canary(question)) return canary(node, sample, seen);
+  if (!is_progress(question)) return seen;
+  if (seen != Outcome::Pass)
+    return seen == Outcome::Nothing ? counters_unread(record, sample) : seen;
+  if (const auto counters = EngineCounters::in(sample.readings); counters.running) {
+    speeds_[service].loaded(sample.node, counters.requests(), node.observers);
   }
-  // The queue of a hung engine fills up, so a refusal is no good news.
-  if (is_death(seen) || (is_canary(question) && seen != Outcome::Timeout && seen != Outcome::Full))
-    node.stood = false;
-  return is_canary(question) ? canary(node, sample, seen) : seen;
+  return progress(record, sample);
 }
 
 void Signals::only_read(const Question& question, const Sample& sample) {
@@ -74,25 +72,26 @@ void Signals::counted(const Sample& sample, Outcome counted) {
 ActivityNeeds Signals::lacks(const Question& question, const Sample& sample) const {
   const Node& node = nodes_.at(sample.node);
   const CounterRecord& counters = node.record->counters;
-  if (!node.activity || !node.options || sample.outcome != Outcome::Pass) return {};
+  if (!node.activity || !node.record->settings.counters || sample.outcome != Outcome::Pass)
+    return {};
   if (is_canary(question)) return {.counters = !counters.exist()};
   const bool has_new_model = is_progress(question) && counters.steps.has_just_lost_speed();
-  return {.canary = has_new_model && node.has_canary};
+  return {.canary = has_new_model && node.record->probes.has_canary};
 }
 
 /// llama.cpp serves its counters between two steps, so they hang when it does. But where the health
 /// path is late too, all requests share one queue, and a late response shows only that it is long.
-Outcome Signals::counters_unread(Node& node, const Sample& sample, Outcome seen) {
-  if (seen != Outcome::Nothing) return seen;
-  CounterRecord& counters = node.record->counters;
-  const ProbeRecord& probes = node.record->probes;
+Outcome Signals::counters_unread(WorkRecord& record, const Sample& sample) {
+  const ProbeRecord& probes = record.probes;
   const Time late = probes.health_timed_out_at;
   const bool queued = late != Time{} && sample.at - late < kWorksFor;
-  if (!queued && counters.exist() && sample.latency >= kStill / 2 && probes.canary_timed_out) {
-    counters.waited_in_vain(sample);
-    node.stood = node.stood || counters.are_still_for(kStuck);
+  if (!queued && record.counters.exist() && sample.latency >= kStallsAfter / 2 &&
+      probes.canary_timed_out) {
+    record.counters.waited_in_vain(sample);
+    record.assessment = assess(record);
   }
-  return node.stood && node.has_canary ? Outcome::NoProgress : seen;
+  return record.assessment.counters.stall && probes.has_canary ? Outcome::NoProgress
+                                                               : Outcome::Nothing;
 }
 
 Outcome Signals::canary(Node& node, const Sample& sample, Outcome seen) {
@@ -101,56 +100,38 @@ Outcome Signals::canary(Node& node, const Sample& sample, Outcome seen) {
   CounterRecord& counters = node.record->counters;
   CanarySpeed& speed = speeds_[node.service];
   const auto crawls = [&] { return speed.crawls(sample, node.record->conditions); };
-  node.has_canary = true;
+  node.record->probes.has_canary = true;
   node.record->probes.canary_timed_out = seen == Outcome::Timeout;
   if (sample.untimed) return seen;
   if (seen == Outcome::Pass) return crawls() ? Outcome::Crawls : seen;
   if (seen != Outcome::CannotProbe && counters.is_asleep()) return Outcome::Nothing;
   if (seen != Outcome::Timeout) return seen;
   counters.canary_timed_out(sample.at);
-  if (!moves(node, sample)) return seen;
+  if (!moves(*node.record, sample)) return seen;
   // Behind other requests it shows nothing of the node's speed. Slots do not show their queue.
   const bool queued = counters.waiting() > 1.0 || counters.steps.has_slots();
   return !queued && crawls() ? Outcome::Crawls : Outcome::Full;
 }
 
-Outcome Signals::progress(Node& node, const Sample& sample) {
-  const CounterRecord& counters = node.record->counters;
-  const bool still = counters.has_heartbeat() && !counters.has_changed();
-  const bool hung = node.activity && node.activity->hangs_by_counters();
-  const bool goes_on = still && (hung || (node.stood && node.has_canary));
-  node.stood = !counters.is_asleep() &&
-               (goes_on || counters.are_still_for(counters.steps.stalls_after(kStill)) ||
-                counters.is_deadlocked_for(kStuck) || counters.has_rank_still_for(kStill));
+Outcome Signals::progress(const WorkRecord& record, const Sample& sample) {
+  const CounterRecord& counters = record.counters;
   if (counters.is_asleep()) return Outcome::Asleep;
-  if (node.stood) return Outcome::NoProgress;
+  if (record.assessment.counters.stall) return Outcome::NoProgress;
   const bool has_work = counters.newest().requests() > 0 || sample.readings.contains(kGiven);
-  const bool rests = counters.has_heartbeat() ? still && !has_work : sample.step.from_slots;
-  return rests && node.record->probes.canary_timed_out ? Outcome::Nothing : Outcome::Pass;
-}
-
-const Options& Signals::options_of(const Node& node) {
-  static const Options kDefaults;
-  return node.options ? *node.options : kDefaults;
-}
-
-Findings Signals::frozen(const std::string& name) const {
-  const Node& node = nodes_.at(name);
-  const CounterRecord& counters = node.record->counters;
-  const auto [row, prefill] = counters.steps.fixed_limit(options_of(node));
-  if (row == HangLimit::Silence) return {};
-  return {.frozen = counters.are_still_for(prefill),
-          .rank_frozen = counters.has_rank_still_for(prefill)};
+  const bool rests =
+      counters.has_heartbeat() ? !counters.has_changed() && !has_work : sample.step.from_slots;
+  return rests && record.probes.canary_timed_out ? Outcome::Nothing : Outcome::Pass;
 }
 
 std::optional<AppliedLimit> Signals::limit(const std::string& name) const {
-  const Node& node = nodes_.at(name);
-  if (!node.options) return std::nullopt;
+  const WorkRecord& record = *nodes_.at(name).record;
+  const std::optional<Options>& options = record.settings.counters;
+  if (!options) return std::nullopt;
   // Each change costs a log entry, so the limit of the present step is reported only in a stall.
-  const StepLimit& steps = node.record->counters.steps;
+  const StepLimit& steps = record.counters.steps;
   const AppliedLimit limit =
-      node.stood ? steps.limit(*node.options) : steps.usual_limit(*node.options);
-  const Duration fixed = longest_prefill_in(*node.options).value_or(kHangsAfterNoProgress);
+      record.assessment.counters.stall ? steps.limit(*options) : steps.usual_limit(*options);
+  const Duration fixed = longest_prefill_in(*options).value_or(kHangsAfterNoProgress);
   if (limit == AppliedLimit{HangLimit::Counters, fixed}) return std::nullopt;
   return limit;
 }
@@ -159,10 +140,8 @@ ActivityNeeds Signals::processes(const std::string& service, Sample& sample) {
   Node& node = node_of(service, sample.node);
   WorkRecord& record = *node.record;
   const std::uint64_t life = sample.host.life != 0 ? sample.host.life : node.life;
-  if (const std::uint64_t before = std::exchange(node.life, life); before != 0 && before != life) {
+  if (const std::uint64_t before = std::exchange(node.life, life); before != 0 && before != life)
     record.counters.begin_anew();
-    node.stood = false;
-  }
   record.elsewhere.follow(sample.at);
   const WorkFacts work = record.work();
   for (ProcessSample& one : sample.processes) {
@@ -183,14 +162,15 @@ std::optional<Measurement> Signals::measurement(const std::string& service, cons
   if (outcome == Outcome::Crawls && speeds_.contains(service)) {
     return speeds_.at(service).measurement(name);
   }
-  const Node& node = nodes_.at(name);
-  const CounterRecord& counters = node.record->counters;
-  if (outcome != Outcome::NoProgress || !counters.are_still_for(kStill)) return std::nullopt;
-  const bool hangs = frozen(name).frozen;
-  const Duration prefill = counters.steps.fixed_limit(options_of(node)).length;
+  const WorkRecord& record = *nodes_.at(name).record;
+  const CounterRecord& counters = record.counters;
+  if (outcome != Outcome::NoProgress || !counters.are_still_for(kStallsAfter)) return std::nullopt;
+  const bool hangs = record.assessment.counters.frozen;
+  const Duration limit = hangs ? counters.steps.fixed_limit(*record.settings.counters).length
+                               : counters.steps.stalls_after(kStallsAfter);
   return Measurement{.of = Measurement::Of::Pause,
                      .measured = seconds_in(counters.probed_at() - counters.still_since()),
-                     .limit = seconds_in(hangs ? prefill : counters.steps.stalls_after(kStill)),
+                     .limit = seconds_in(limit),
                      .key = hangs ? "longest_prefill" : ""};
 }
 
@@ -201,18 +181,19 @@ bool Signals::works(const std::string& node, Time at) const {
 
 /// Without a canary nothing would end this at a node that is out of traffic.
 bool Signals::still_stands(const std::string& node) const {
-  return nodes_.at(node).stood && nodes_.at(node).has_canary;
+  return assessment(node).counters.stall && nodes_.at(node).record->probes.has_canary;
 }
 
 /// Its counters moved between two looks after the canary had been sent, and have not stood for long
 /// since: the newest looks may both fall into one step.
-bool Signals::moves(const Node& node, const Sample& canary) {
-  const CounterRecord& counters = node.record->counters;
+bool Signals::moves(const WorkRecord& record, const Sample& canary) {
+  const CounterRecord& counters = record.counters;
+  const bool stalls = record.assessment.counters.stall;
   if (counters.moved_after() == Time{}) return false;
   // Few canaries see a long step end, and none of them may be missed.
-  if (counters.steps.observed() >= kStill && counters.moved_at() >= canary.at && !node.stood)
+  if (counters.steps.observed() >= kStallsAfter && counters.moved_at() >= canary.at && !stalls)
     return true;
-  const Duration step = counters.steps.has_slots() && !node.stood ? kStill : kStill / 4;
+  const Duration step = counters.steps.has_slots() && !stalls ? kStallsAfter : kStallsAfter / 4;
   return counters.moved_after() >= canary.at && counters.probed_at() - counters.moved_at() < step;
 }
 

@@ -1,15 +1,7 @@
-// Signals: what one observer's looks at its nodes mean beside each other, before they are counted.
-// Two things are asked in turn, told apart by what they ask about: an engine's own counters
-// (progress), and a canary, which is a question like a user's (quality).
+// Signals: enters one observer's samples in the WorkRecord of their node, and says what each counts
+// as beside the others. Whether the node stalls is for assess().
 //
-// - No progress: the engine's counters have stood still (CounterRecord) for kStill. Or, for kStuck:
-//   requests wait, none runs, and none uses memory. It lasts until the heartbeat moves, the process
-//   is gone or a canary gets a response: that the clients gave up, or that the counters cannot be
-//   read any more, is no good news.
-//
-// - Frozen: no progress for the limit that StepLimit chooses. Where an engine counts each rank
-//   apart, one that stands still beside others that move counts too. The shorter limits need sight
-//   of the node's processes, so its host reports those hangs by their probe (NodeActivity).
+// - No progress: a reading of the engine's counters, while the assessment finds that they stall.
 //
 // - Full: a canary was not answered in time, but the heartbeat moved meanwhile. That says nothing
 //   against the node, unless neither a queue nor its load explains that: then it crawls. It takes
@@ -23,7 +15,7 @@
 //
 // - Asleep: its engine says that it rests, as it was told to. Then a canary that fails is no news.
 //
-// It enters each sample in the node's WorkRecord, and judges by that. Pure; it has no clock.
+// Pure; it has no clock.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +25,7 @@
 #include <string>
 #include <vector>
 
-#include "core/detect/activity/node_activity.h"
+#include "core/detect/activity/activity_recorder.h"
 #include "core/detect/canary_speed.h"
 #include "core/detect/record/service_record.h"
 #include "core/model/sample.h"
@@ -43,8 +35,6 @@ namespace fettle::core {
 
 class Signals {
  public:
-  static constexpr Duration kStill = std::chrono::seconds(10);
-  static constexpr Duration kStuck = std::chrono::seconds(30);
   /// A node that crawls must do so for this long: a batch of long requests looks the same.
   static constexpr Duration kCrawlsFor = std::chrono::seconds(30);
   static constexpr Duration kWorksFor = std::chrono::minutes(1);
@@ -64,17 +54,18 @@ class Signals {
   void counted(const Sample& sample, Outcome counted);
   /// What the node's probes must yet find out after this sample, so that a hang can be timed.
   ActivityNeeds lacks(const Question& question, const Sample& sample) const;
-  /// What the newest counters of the node prove.
-  Findings frozen(const std::string& node) const;
-  /// The reading of a node on this host, after processes().
-  const NodeActivity& activity(const std::string& node) const {
-    return nodes_.at(node).activity.value();
+  const Assessment& assessment(const std::string& node) const {
+    return nodes_.at(node).record->assessment;
+  }
+  /// Of a node on this host, after processes().
+  const ActivityReport& report(const std::string& node) const {
+    return nodes_.at(node).activity.value().report();
   }
   /// Findings::limit.
   std::optional<AppliedLimit> limit(const std::string& node) const;
-  /// See NodeActivity::read().
+  /// See ActivityRecorder::read().
   ActivityNeeds processes(const std::string& service, Sample& sample);
-  /// See NodeActivity::gpu_failed().
+  /// See ActivityRecorder::gpu_failed().
   void gpu_failed(const std::string& node);
   /// The figures behind Crawls or NoProgress.
   std::optional<Measurement> measurement(const std::string& service, const std::string& node,
@@ -93,20 +84,16 @@ class Signals {
     std::string service;
     std::shared_ptr<ServiceRecord> of_service;
     std::shared_ptr<WorkRecord> record;
-    std::optional<NodeActivity> activity;  // if it runs on this host
-    std::optional<Options> options;        // of the probe that reads its counters
+    std::optional<ActivityRecorder> activity;  // if it runs on this host
     std::uint32_t observers = 0;           // how many send canaries
     std::uint64_t life = 0;                // HostReport::life
-    bool has_canary = false;               // one has ended
-    bool stood = false;                    // it made no progress, and there is no good news since
   };
 
   Node& node_of(const std::string& service, const std::string& name);
-  static Outcome progress(Node& node, const Sample& sample);
-  static Outcome counters_unread(Node& node, const Sample& sample, Outcome seen);
+  static Outcome progress(const WorkRecord& record, const Sample& sample);
+  static Outcome counters_unread(WorkRecord& record, const Sample& sample);
   Outcome canary(Node& node, const Sample& sample, Outcome seen);
-  static const Options& options_of(const Node& node);
-  static bool moves(const Node& node, const Sample& canary);
+  static bool moves(const WorkRecord& record, const Sample& canary);
 
   std::shared_ptr<WorkRecords> records_;
   std::map<std::string, Node> nodes_;

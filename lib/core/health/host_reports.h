@@ -35,7 +35,7 @@ bool update_fault(const State& state, NodeState& node, const Question& question,
 bool needs_more_than_restart(const NodeState& node);
 /// The activity that the node's hosts report. Of several parts, one that works counts.
 ActivityReport activity_of(const State& state, const NodeState& node);
-/// Its host has confirmed a hang (detect/activity/node_activity.h).
+/// Its host has confirmed a hang (detect/activity/assess.h).
 bool has_idle_processes(const NodeState& node);
 
 /// Opens or closes the trouble for the node's warning sign. If most of three or more hosts of its

@@ -29,6 +29,24 @@ std::string_view to_string(ActivitySign sign) {
   return kClauses.at(static_cast<std::size_t>(sign));
 }
 
+std::optional<ActivitySign> sign_of(GpuUse gpu) {
+  switch (gpu) {
+    case GpuUse::Busy:
+      return ActivitySign::GpuWorks;
+    case GpuUse::PartlyBusy:
+      return ActivitySign::SomeGpusWork;
+    case GpuUse::Idle:
+      return ActivitySign::GpuRests;
+    case GpuUse::Unknown:
+      return ActivitySign::GpuUnreadable;
+    case GpuUse::Unattributed:
+      return ActivitySign::GpuUnattributed;
+    case GpuUse::NoGpu:
+      break;
+  }
+  return std::nullopt;
+}
+
 std::string signs_in_words(const ActivityReport& report) {
   std::string text;
   for (const ActivitySign sign : report.signs)

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "core/model/gates.h"
+#include "core/model/gpu_use.h"
 #include "core/model/hang_limits.h"
 
 namespace fettle::core {
@@ -52,6 +53,10 @@ enum class ActivitySign : std::uint8_t {
 };
 constexpr ActivitySign enum_last(ActivitySign /*any*/) { return ActivitySign::SomeGpusWork; }
 
+/// Each change of a report costs a log entry. So shorter waits are not reported, details change at
+/// most once in this time, and times are rounded to it.
+inline constexpr Duration kReportGrain = std::chrono::seconds(10);
+
 struct ActivityReport {
   Activity is = Activity::None;
   std::set<ActivitySign> signs;
@@ -60,7 +65,7 @@ struct ActivityReport {
   /// When the host confirms a hang. With Activity::None, that of a spin which began now. Nothing:
   /// the host cannot time it, so the observers' limits apply.
   std::optional<AppliedLimit> limit;
-  ProgressState state = ProgressState::Idle;
+  ProgressState state = ProgressState::Idle;  // also with Activity::None, whatever the node does
   friend bool operator==(const ActivityReport&, const ActivityReport&) = default;
 };
 
@@ -80,6 +85,8 @@ void fields(Archive& archive, ActivityReport& report) {
 
 std::string_view to_string(ProgressState state);
 std::string_view to_string(Activity activity);
+/// Nothing: the node has no GPU.
+std::optional<ActivitySign> sign_of(GpuUse gpu);
 /// A clause, such as `its GPU rests`.
 std::string_view to_string(ActivitySign sign);
 /// `its CPU works, its GPU rests`.

@@ -32,8 +32,8 @@ struct Assessment {
     bool rank_frozen = false;  // the same of one rank, while another one has moved
   };
 
-  State state = State::Idle;
-  Evidence evidence = Evidence::None;  // of the states Stalled and Hung
+  State state = State::Idle;           // Hung only if the node's own host has confirmed that
+  Evidence evidence = Evidence::None;  // that the deadline, a stall or a hang rests on
   /// Work has waited without progress since then. kNever: no work is known to wait.
   Time since = kNever;
   /// When the wait is a hang, if the node goes on as it does now. kNever: this host has no limit.

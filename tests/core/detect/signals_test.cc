@@ -62,9 +62,9 @@ TEST(Signals, ACanaryThatTimedOutIsWorkWhateverTheGaugesSay) {
   for (int i = 0; i < 2; ++i) story.reads(engine(200, 0));
   story.asks("a", seconds(10), Outcome::Timeout);
   for (int i = 0; i < 24; ++i) story.reads(engine(200, 0));
-  EXPECT_FALSE(story.signals.frozen("a").frozen);
+  EXPECT_FALSE(story.signals.assessment("a").counters.frozen);
   EXPECT_EQ(story.reads(engine(200, 0)), Outcome::NoProgress);
-  EXPECT_TRUE(story.signals.frozen("a").frozen) << "two minutes";
+  EXPECT_TRUE(story.signals.assessment("a").counters.frozen) << "two minutes";
 }
 
 TEST(Signals, CountersThatHangWithTheCanaryStandStill) {
@@ -79,9 +79,9 @@ TEST(Signals, CountersThatHangWithTheCanaryStandStill) {
   EXPECT_EQ(unreadable(), Outcome::Nothing);
   story.asks("a", seconds(60), Outcome::Timeout);
   EXPECT_EQ(unreadable(), Outcome::NoProgress);
-  EXPECT_FALSE(story.signals.frozen("a").frozen);
+  EXPECT_FALSE(story.signals.assessment("a").counters.frozen);
   unreadable();
-  EXPECT_TRUE(story.signals.frozen("a").frozen);
+  EXPECT_TRUE(story.signals.assessment("a").counters.frozen);
 }
 
 TEST(Signals, CountersThatHangNeedNotHaveBeenSeenToMove) {

@@ -1,6 +1,6 @@
 // HangClock: how much of its limit one wait at a busy node has used. Each second counts against the
 // limit of the activity in that second, so 60 s of computing and 20 s of spinning make one hang.
-// Seconds of preparation, and waits for a CPU, count against none. Pure.
+// Seconds between signs of preparation, and waits for a CPU, count against none. Pure.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // RunnerWatch: follows the runners of a server that starts one for each loaded model. It says which
-// runner a hang belongs to, and whether that runner's model is served again. NodeActivity decides
+// runner a hang belongs to, and whether that runner's model is served again. assess() decides
 // whether there is a hang at all. Pure; it has no clock.
 #pragma once
 

@@ -56,7 +56,9 @@ void UsageMeter::add_remote(RemoteActivity remote) {
   using enum ActivitySign;
   remote_ = std::move(remote);
   for (const ActivitySign sign : {MemoryGrew, DataMoved, Compiler}) {
-    if (remote_.signs.contains(sign)) earned_[sign] = std::max(earned_[sign], kSampleLag);
+    if (!remote_.signs.contains(sign)) continue;
+    earned_[sign] = std::max(earned_[sign], kSampleLag);
+    signed_at_ = last_.at;
   }
 }
 
@@ -122,7 +124,7 @@ void UsageMeter::follow_preparation(const ProcessSample& sample) {
        sample.at);
   if (!sample.compiles) return;
   earned_[Compiler] = kPreparationGap;
-  prepared_at_ = sample.at;
+  prepared_at_ = signed_at_ = sample.at;
 }
 
 /// The process on the GPU may only wait for a worker that compiles.
@@ -158,7 +160,7 @@ void UsageMeter::earn(ActivitySign sign, std::uint64_t bytes, Time now) {
   const double times = static_cast<double>(std::exchange(trickle.bytes, 0)) / kSignBytes;
   const double seconds = seconds_in(earned_[sign]) + (times * seconds_in(worth.each));
   earned_[sign] = in_duration(std::min(seconds, seconds_in(worth.most)));
-  prepared_at_ = now;
+  prepared_at_ = signed_at_ = now;
 }
 
 void UsageMeter::progressed(Time after) {

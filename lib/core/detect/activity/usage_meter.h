@@ -1,5 +1,5 @@
 // UsageMeter: turns the samples of one start of a node into signs of work: whether its processes
-// use CPU, and whether they take up memory or data. NodeActivity judges those signs. Pure.
+// use CPU, and whether they take up memory or data. assess() judges those signs. Pure.
 //
 // A real compiler allocates in bursts, and may then compute for minutes without another sign. So
 // each sign earns time in which the node counts as preparing: 20 MiB of growth earn one minute.
@@ -66,7 +66,9 @@ class UsageMeter {
   [[nodiscard]] Time stopped_since() const { return stopped_since_; }
   /// The signs of preparation that still count, with the time that each has left.
   [[nodiscard]] const std::map<ActivitySign, Duration>& preparation() const { return earned_; }
-  /// When the newest of them was seen.
+  /// The last sample showed one of them, here or at a part on another host.
+  [[nodiscard]] bool has_new_sign() const { return signed_at_ == last_.at; }
+  /// When the newest of them was seen on this host.
   [[nodiscard]] Time prepared_at() const { return prepared_at_; }
 
  private:
@@ -104,7 +106,7 @@ class UsageMeter {
   std::uint64_t off_gpu_before_ = 0;  // the growth that has earned time
   std::map<ActivitySign, Trickle> trickles_;
   std::map<ActivitySign, Duration> earned_;
-  Time prepared_at_, burst_at_;
+  Time prepared_at_, signed_at_, burst_at_;
 };
 
 }  // namespace fettle::core

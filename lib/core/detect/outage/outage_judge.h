@@ -8,7 +8,7 @@
 //   most requests get nothing, although the nodes work         Starvation     an outage
 //   three requests in a row are lost, over a minute or more    the ledger     an outage
 //   the same, over several load balancers                      JointStreak    an outage
-//   jobs wait in the queues of nodes that rest                 NodeActivity   an outage
+//   jobs wait in the queues of nodes that rest                 the record     an outage
 //   some users fail or starve                                  LesserLosses   a warning
 //
 // An outage ends when requests are served again. It lapses once nothing has failed or waited for

@@ -10,6 +10,7 @@ namespace fettle::core {
 void CounterRecord::take(const Sample& sample) {
   has_changed_ = is_asleep_ = false;
   if (sample.outcome != Outcome::Pass) return;
+  is_refuted_ = false;
   const EngineCounters now = EngineCounters::in(sample.readings);
   has_heartbeat_ = now.heartbeat.has_value();
   has_changed_ = has_heartbeat_ && now.moved_since(newest_);
@@ -67,6 +68,7 @@ void CounterRecord::take_ranks(const Sample& sample) {
 }
 
 void CounterRecord::waited_in_vain(const Sample& sample) {
+  is_refuted_ = false;
   track_since(still_since_, true, sample.at);
   probed_at_ = sample.at + sample.latency;
 }
@@ -79,6 +81,7 @@ void CounterRecord::drop_work() {
 /// The last values stay, since they show what kind of engine it is.
 void CounterRecord::begin_anew() {
   drop_work();
+  refute();
   steps = {};
   ranks_.clear();
   deadlocked_since_ = kNever;

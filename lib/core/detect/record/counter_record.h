@@ -24,7 +24,12 @@ class CounterRecord {
   /// That probe has waited in vain for the counters, as a canary has for its tokens.
   void waited_in_vain(const Sample& sample);
   void canary_timed_out(Time sent) { owes_canary_ = moved_after_ < sent; }
-  void canary_responded() { owes_canary_ = false; }
+  void canary_responded() {
+    owes_canary_ = false;
+    refute();
+  }
+  /// The node has responded or ended, so what the counters showed before is no stall.
+  void refute() { is_refuted_ = true; }
   /// The work that waited there is gone.
   void drop_work();
   /// The node has a new process, which has yet to show its counters and its speed.
@@ -34,6 +39,8 @@ class CounterRecord {
   [[nodiscard]] const EngineCounters& newest() const { return newest_; }
   /// By the newest reading.
   [[nodiscard]] std::optional<double> waiting() const { return waiting_; }
+  /// refute() came after the newest reading.
+  [[nodiscard]] bool is_refuted() const { return is_refuted_; }
   [[nodiscard]] bool is_asleep() const { return is_asleep_; }
   /// The present process has shown counters or slots, at work or idle.
   [[nodiscard]] bool exist() const { return has_shown_ || steps.has_slots(); }
@@ -96,6 +103,7 @@ class CounterRecord {
   bool has_heartbeat_ = false;
   bool has_changed_ = false;
   bool is_asleep_ = false;
+  bool is_refuted_ = false;
   bool owes_canary_ = false;  // one has timed out, and they have not moved since it was sent
 };
 

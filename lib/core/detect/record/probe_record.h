@@ -32,6 +32,7 @@ struct ProbeRecord {
 
   Time stall_found_at;  // a probe last found that the counters stand with work
   Time canary_passed_at;
+  bool has_canary = false;        // one has ended, in whichever way
   bool canary_fails = false;      // it has passed before
   bool canary_timed_out = false;  // the newest one
   bool is_broken = false;  // its port was closed or its canary failed, and it is not back yet

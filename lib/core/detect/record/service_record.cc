@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/detect/activity/assess.h"
+
 namespace fettle::core {
 namespace {
 
@@ -90,8 +92,10 @@ void ServiceRecord::take_canary(WorkRecord& node, Outcome outcome, Time at) {
 
 void ServiceRecord::watch(const DirectorWatch& watch, Time at) {
   joint_streak.hear(watch.losses_elsewhere, at);
-  for (const auto& [name, node] : nodes.all())
+  for (const auto& [name, node] : nodes.all()) {
     node->balancer.remote = {watch.preparing.contains(name), watch.stuck.contains(name)};
+    node->assessment = assess(*node);
+  }
   balancer_.paused = watch.paused;
   balancer_.hang_after = watch.hang_after > Duration{0} ? watch.hang_after : kHangAfter;
   balancer_.usual_hold = watch.gateway.usual_hold();

@@ -28,7 +28,7 @@ class StepLimit {
 
   /// A canary that has passed.
   void canary(const Sample& sample);
-  /// What the node's own host knows: NodeActivity::sees_engine() and excused().
+  /// What the node's own host knows: ProcessSigns::sees_engine(), and the wait that has a cause.
   void host(bool sees_engine, Duration excused);
   /// A reading of the counters. `still_since`: see CounterRecord.
   void counters(const Sample& sample, Time still_since);

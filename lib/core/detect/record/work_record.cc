@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/detect/activity/assess.h"
+
 namespace fettle::core {
 
 void WorkRecord::watch(const Watch& watch) {
@@ -17,7 +19,12 @@ void WorkRecord::watch(const Watch& watch) {
   if (!has([](const ProbeSpec& probe) { return is_canary(probe.question()); }))
     probes.canary_fails = probes.canary_timed_out = false;
   if (!has([](const ProbeSpec& probe) { return is_progress(probe.question()); })) counters = {};
-  if (!has([](const ProbeSpec& probe) { return probe.kind == "process"; })) activity = {};
+  if (!has([](const ProbeSpec& probe) { return probe.kind == "process"; })) {
+    processes = {};
+    activity = {};
+  }
+  settings = NodeSettings::of(watch);
+  assessment = assess(*this);
 }
 
 void WorkRecord::probed(const Question& question, const Sample& sample, Outcome seen) {
@@ -27,6 +34,7 @@ void WorkRecord::probed(const Question& question, const Sample& sample, Outcome 
   if (question.from == From::Each) probes.take_health(question, sample, seen);
   if (is_death(seen)) {
     counters.drop_work();
+    counters.refute();
     if (!is_canary(question)) counters.steps = {};
   } else if (is_canary(question) && seen != Outcome::Timeout && seen != Outcome::Full) {
     counters.canary_responded();

@@ -5,11 +5,13 @@
 //   counters    the engine's counters, and when they last moved   Signals
 //   probes      how its health path and its canary fare           Signals, ServiceRecord
 //   conditions  the load and the host, beside recent canaries     Signals
-//   activity    what its processes do                             NodeActivity
+//   processes   what its processes do, and the work that waits    ActivityRecorder
+//   activity    a summary of that, for the judges of requests     ActivityRecorder
 //   balancer    the requests of this host's load balancer         JudgedNode, ServiceRecord
 //   elsewhere   the requests of other hosts' load balancers       Signals, from the watch
-//   parts       what its workers on other hosts do                NodeActivity, from the watch
+//   parts       what its workers on other hosts do                ActivityRecorder
 //   ledger      its canaries, and the requests given up there     ServiceRecord
+//   assessment  whether it makes progress, by all of the above    each of them, by assess()
 //
 // A request is entered only at the host of the load balancer that took it, so it counts once.
 #pragma once
@@ -18,9 +20,11 @@
 
 #include "core/detect/record/counter_record.h"
 #include "core/detect/record/node_conditions.h"
+#include "core/detect/record/node_settings.h"
 #include "core/detect/record/other_balancers.h"
 #include "core/detect/record/other_parts.h"
 #include "core/detect/record/probe_record.h"
+#include "core/detect/record/process_record.h"
 #include "core/detect/record/progress.h"
 #include "core/detect/record/request_ledger.h"
 #include "core/detect/record/request_table.h"
@@ -30,11 +34,10 @@
 
 namespace fettle::core {
 
-/// What NodeActivity has last read of the node's processes.
+/// What ActivityRecorder has last read of the node's processes.
 struct ProcessActivity {
   Time read_at;
   bool prepares = false;      // they compile or load, and so write no response
-  bool is_stuck = false;      // a signal has stopped them, or their hang is confirmed
   Duration idle_for{0};       // zero unless their GPU is known to rest
   bool may_be_proxy = false;  // so their idleness says little
   /// Jobs wait in the node's queue while it rests. It lasts until a process serves again.
@@ -54,7 +57,7 @@ struct BalancerRecord {
   SaveCount saves;
   Time taken_at;  // the start of the newest user's request that one of its processes has read
 
-  /// Of ProcessActivity, for a node on another host.
+  /// What the own host of a node elsewhere has reported.
   struct {
     bool prepares = false;
     bool is_stuck = false;
@@ -87,7 +90,11 @@ struct WorkRecord {
   [[nodiscard]] bool has_counters(Time now) const;
   /// Its processes compile or load, on whichever host.
   [[nodiscard]] bool prepares() const { return activity.prepares || balancer.remote.prepares; }
-  [[nodiscard]] bool is_stuck() const { return activity.is_stuck || balancer.remote.is_stuck; }
+  /// Its hang is confirmed, or a signal has stopped its processes while work waits.
+  [[nodiscard]] bool is_stuck() const {
+    return assessment.state == Assessment::State::Hung ||
+           (assessment.report.is == Activity::Stopped && assessment.since != kNever);
+  }
   /// This host's requests that wait for the node, and not for their client.
   [[nodiscard]] std::int64_t waiting() const;
   /// Of all load balancers.
@@ -100,9 +107,11 @@ struct WorkRecord {
   /// For the other hosts. `before`: the previous report.
   [[nodiscard]] SharedWork shared(const SharedWork& before, Time now) const;
 
+  NodeSettings settings;
   CounterRecord counters;
   ProbeRecord probes;
   NodeConditions conditions;
+  ProcessRecord processes;
   ProcessActivity activity;
   Assessment assessment;
   BalancerRecord balancer{counters};

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/detect/signals.h"
+#include "core/detect/activity/assess.h"
 
 namespace fettle::core {
 
@@ -72,7 +72,7 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
     return seconds >= std::max(least, chunk) &&
            seconds >= node.prompt_time(node.unread_bytes(since + Progress::kTogether));
   };
-  const double second = seconds_in(kDoubtAfter), still = seconds_in(Signals::kStill);
+  const double second = seconds_in(kDoubtAfter), still = seconds_in(kStallsAfter);
   const Time said = std::min(verdict_at_, counters_at_);
   if (rank_stands_ || (said > work_.progress && work_.seconds >= still && lasts(said, 0)))
     return true;

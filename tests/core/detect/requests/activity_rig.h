@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "core/detect/activity/node_activity.h"
+#include "core/detect/activity/activity_recorder.h"
 #include "core/detect/engine_reading.h"
 #include "core/detect/host_readings.h"
 #include "core/detect/record/service_record.h"
@@ -89,7 +89,7 @@ struct Engine {
 
   ServiceRecord service;
   WorkRecord& record = *service.nodes.join("");
-  NodeActivity rule{record};
+  ActivityRecorder rule{record};
   ProcessSample now{
       .at = Time{} + seconds(1000), .has_details = true, .gpu = GpuUse::NoGpu, .port_open = true};
   std::optional<Sample> slots;  // as each reading shows them

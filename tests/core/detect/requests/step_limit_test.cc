@@ -108,7 +108,7 @@ TEST_F(Steps, TheSpeedOfAnotherModelCountsForNothing) {
   slot = kReading;
   EXPECT_EQ(hung_within(600), kNot);
   EXPECT_EQ(signals.limit("a"), AppliedLimit{HangLimit::Silence});
-  EXPECT_FALSE(signals.frozen("a").frozen);
+  EXPECT_FALSE(signals.assessment("a").counters.frozen);
 }
 
 TEST_F(Steps, SlotsThatDoNotRespondMayBeReadingAWholeBatch) {
@@ -173,9 +173,9 @@ TEST_F(Steps, AnOperatorsLongestPrefillWins) {
   watch(options);
   slot = kWriting;
   EXPECT_EQ(hung_within(180), kNot);
-  EXPECT_FALSE(signals.frozen("a").frozen);
+  EXPECT_FALSE(signals.assessment("a").counters.frozen);
   hung_within(1);
-  EXPECT_TRUE(signals.frozen("a").frozen);
+  EXPECT_TRUE(signals.assessment("a").counters.frozen);
 }
 
 TEST_F(Steps, AGaugeIsWorkOnlyOnceACanaryTimesOut) {
@@ -194,7 +194,7 @@ TEST_F(Steps, ASlowEngineWithoutSlotsGetsMoreThanTwoMinutesForItsFirstBatch) {
   learn(seconds(1));
   canary(Outcome::Timeout);
   EXPECT_EQ(hung_within(300), kNot);
-  EXPECT_FALSE(signals.frozen("a").frozen);
+  EXPECT_FALSE(signals.assessment("a").counters.frozen);
   metrics[kMemory] = 0.2;
   hung_within(1);
   EXPECT_EQ(canary(Outcome::Timeout), Outcome::Full);
