@@ -7,11 +7,11 @@ fettle_library(proposal
     override/dot_env.cc override/launcher.cc override/override_plan.cc override/relocate.cc
     adopt/adopted_files.cc adopt/adoption.cc adopt/description.cc adopt/engine_unit.cc adopt/file_rights.cc adopt/own_file.cc
     membership/config_edits.cc membership/model_match.cc parts/host_parts.cc
-    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/other_commands.cc unit/start_watch.cc
+    unit/drop_in.cc unit/engine_units.cc unit/open_moves.cc unit/other_commands.cc
     unit/unit_plan.cc unit/unit_start.cc
   LINKS fettle_core fettle_spec_edit nlohmann_json::nlohmann_json)
 fettle_library(setup
-  SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc litellm_config.cc look.cc
+  SOURCES ask.cc config_files.cc find_balancers.cc find_containers.cc first_start.cc litellm_config.cc look.cc
     host_access.cc in_place_host.cc named_servers.cc nginx_config.cc report.cc running_haproxy.cc setup.cc tls_client.cc
     compose/compose_setup.cc join_host.cc process_owner.cc steps.cc traefik_config.cc write.cc
     edit/connect.cc edit/nginx_host.cc edit/nginx_locations.cc edit/nginx_logs.cc

@@ -112,7 +112,6 @@ void EngineFollower::take(const Findings& findings) {
 
 void EngineFollower::watch_first_start(const Findings& findings) {
   constexpr core::Duration kRemindsAfter = std::chrono::minutes(1);
-  constexpr core::Duration kIdleAfter = std::chrono::seconds(90);
   constexpr core::Duration kUnknownAfter = std::chrono::seconds(20);
   constexpr core::Duration kLongAfter = std::chrono::minutes(15);
   if (SharedState::get().watched) return;
@@ -125,7 +124,7 @@ void EngineFollower::watch_first_start(const Findings& findings) {
   }
   if (settings_.in_place && findings.is_unknown && findings.idle_for >= kUnknownAfter)
     return events_.on_unknown("Fettle cannot relay for the engine at " + awaited);
-  const bool is_idle = findings.idle_for >= kIdleAfter;
+  const bool is_idle = findings.start.state == core::ProgressState::Hung;
   if ((!is_idle && now - start_.began < kLongAfter) || std::exchange(alerted_, true)) return;
   if (is_idle) awaited = awaited.substr(0, awaited.find(", and may download"));
   if (awaited.ends_with('.')) awaited.pop_back();

@@ -196,24 +196,10 @@ Findings EngineSearch::search(pid_t main) {
                   ", but --in-place gave it " + std::to_string(urls[0].address.port) +
                   ". Check that the command passes {port} on to the engine";
   }
-  if (all.servers.empty()) all.idle_for = idle_for(main);
+  if (!all.servers.empty()) return all;
+  all.start = start_.assess(io::ProcessGroup(main, "", core::UnitKind::Up));
+  all.idle_for = start_.idle_for();
   return all;
-}
-
-/// Responses to this search, and a script that polls a port, stay below both limits.
-core::Duration EngineSearch::idle_for(pid_t main) {
-  constexpr core::Duration kCpuOfWork = std::chrono::seconds(3);
-  constexpr std::uint64_t kBytesOfWork = std::uint64_t{4} << 20U;
-  const io::GroupUsage usage = io::ProcessGroup(main, "", core::UnitKind::Up).read(false);
-  downloaded_ += activity_.read(usage.pids, 0, 0).loaded_bytes;
-  const std::uint64_t bytes = downloaded_ + usage.disk_reads + usage.disk_writes;
-  if (worked_at_ == core::Time{} || std::chrono::abs(usage.cpu - cpu_then_) >= kCpuOfWork ||
-      std::max(bytes, bytes_then_) - std::min(bytes, bytes_then_) >= kBytesOfWork) {
-    worked_at_ = io::Loop::now();
-    cpu_then_ = usage.cpu;
-    bytes_then_ = bytes;
-  }
-  return io::Loop::now() - worked_at_;
 }
 
 }  // namespace fettle::cli::up

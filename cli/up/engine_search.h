@@ -6,9 +6,9 @@
 
 #include <map>
 
+#include "cli/setup/first_start.h"
 #include "cli/setup/listeners.h"
 #include "cli/up/config.h"
-#include "io/host/process_activity.h"
 
 namespace fettle::cli::up {
 
@@ -26,6 +26,7 @@ struct Findings {
   std::string awaited;               // why a server is not up
   bool is_unknown = false;           // the first responds, but not as a server that Fettle can use
   core::Duration idle_for{0};        // without CPU, disk or download; only while none is up
+  core::Assessment start;            // the same
 };
 
 class EngineSearch {
@@ -47,17 +48,13 @@ class EngineSearch {
   };
   void ask(const spec::ServerUrl& url, const setup::Listener* listener, Asked& asked) const;
   std::string why_not_the_engine(const Server& server, const setup::Listener* listener) const;
-  core::Duration idle_for(pid_t main);
 
   Settings settings_;
   pid_t guard_;
   std::map<std::string, core::Address> sockets_;
   std::vector<setup::Listener> listeners_;
   std::map<std::string, Asked> asked_;  // by URL and process
-  io::ActivityReader activity_;
-  core::Time worked_at_;
-  core::Duration cpu_then_{0};
-  std::uint64_t downloaded_ = 0, bytes_then_ = 0;
+  setup::FirstStart start_;
 };
 
 /// The process has a device open that may be a GPU.

@@ -10,6 +10,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/part_reports.h"
 #include "core/health/shared_work.h"
+#include "core/health/starts.h"
 #include "core/repair/director_watches.h"
 #include "core/state/codec.h"
 #include "group/fallback.h"
@@ -42,7 +43,8 @@ Digests node_digests(const core::State& state, const ToldWatches::Agents& agents
       const core::NodeState& node = state.nodes.at(spec.name);
       const auto hints =
           core::has_canary(service) ? core::hints_for(state, spec.name) : core::CanaryHints{};
-      const std::uint64_t told = stable_hash(encode(hints) + encode(results.hints(spec.name)));
+      const std::uint64_t told = stable_hash(encode(hints) + encode(results.hints(spec.name)) +
+                                             encode(core::start_limits_of(state, spec)));
       for (const std::string& observer : core::lookers_of(node)) {
         const auto digest = digests.find(observer);
         if (digest == digests.end()) continue;

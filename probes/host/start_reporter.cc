@@ -67,7 +67,7 @@ bool StartReporter::read_recipe(const NodeProcesses& processes) {
 void StartReporter::seek_start_time(const PartProcesses& part, const core::ProcessSample& sample) {
   const auto& main = part.state().main;
   if (!main) return;
-  const bool is_old = 2 * (sample.at - main->began) > core::kSpinningStartFor;
+  const bool is_old = 2 * (sample.at - main->began) > core::kIdleStartFor;
   const bool adopted = *(adopted_ = adopted_.value_or(is_old));
   const bool opens = sample.port_open && open_samples_ == 0;
   const bool has_responded = std::max(sample.served_at, sample.canary_responded) > main->began;

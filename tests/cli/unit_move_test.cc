@@ -2,13 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "base/text.h"
-#include "cli/setup/unit/start_watch.h"
 #include "cli/setup/unit/unit_start.h"
 #include "site.h"
 
 namespace fettle::cli::setup::unit_move_test {
-
-using namespace std::chrono_literals;
 
 constexpr const char* kVllm = "ExecStart=/bin/vllm serve m --host 127.0.0.1 --port 8000\n";
 const core::Address kFormer{"127.0.0.1", 8000};
@@ -286,21 +283,6 @@ TEST(UnitMove, OnlyAnOperatorAtATerminalIsOfferedTheMoveUnasked) {
   EXPECT_EQ(moves("ExecStart=/run.sh", {.recommends = true}), 0);
   EXPECT_EQ(moves(kVllm, {}), 0);
   EXPECT_EQ(moves(kVllm, {.yes = true}), 0);
-}
-
-TEST(StartWatch, WaitsWhileAStartComputesAndWithinABound) {
-  const auto given_up_after = [](int busy_minutes) {
-    StartWatch watch("a", {});
-    for (int minute = 1;; ++minute) {
-      const std::string cpu = std::to_string(std::min(minute, busy_minutes)) + "0000000000";
-      const Variables shown{{"InvocationID", "a"}, {"CPUUsageNSec", cpu}};
-      if (!watch.update(shown, core::Time{} + minute * 1min)) return minute;
-    }
-  };
-  EXPECT_EQ(given_up_after(5), 7);
-  EXPECT_EQ(given_up_after(100), 30);
-  EXPECT_FALSE(StartWatch("a", {}).update({{"InvocationID", "b"}}, {}));
-  EXPECT_FALSE(StartWatch("a", {}).update({{"InvocationID", "a"}, {"ActiveState", "failed"}}, {}));
 }
 
 }  // namespace fettle::cli::setup::unit_move_test

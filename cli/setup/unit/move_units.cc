@@ -7,15 +7,16 @@
 
 #include "cli/commands/service.h"
 #include "cli/setup/ask.h"
+#include "cli/setup/first_start.h"
 #include "cli/setup/steps.h"
 #include "cli/setup/unit/closed_ports.h"
 #include "cli/setup/unit/find_units.h"
 #include "cli/setup/unit/follow_unit.h"
 #include "cli/setup/unit/running_requests.h"
-#include "cli/setup/unit/start_watch.h"
 #include "cli/setup/unit/status_check.h"
 #include "cli/setup/write.h"
 #include "io/host/port_filter.h"
+#include "io/host/proc_files.h"
 #include "io/loop/files.h"
 #include "io/loop/timer.h"
 #include "spec/founding.h"
@@ -62,18 +63,39 @@ bool serves_in_place(const Move& move, const Options& options) {
   });
 }
 
+/// Says, as a clause, why the unit's start will not serve. Empty: it still may. `shown`: the unit's
+/// properties now. `invocation`: the ID of that start.
+std::string why_start_is_over(const std::string& unit, Variables& shown,
+                              const std::string& invocation, FirstStart& start) {
+  if (!shown.contains("InvocationID")) return "";  // systemd has not responded
+  if (shown["InvocationID"] != invocation || has({"failed", "inactive"}, shown["ActiveState"]) ||
+      shown["SubState"].starts_with("auto-restart"))
+    return "it ended during its start";
+  // Until the unit has a main process, its `ExecStartPre` runs.
+  const std::string& pid = shown[shown["MainPID"] == "0" ? "ControlPID" : "MainPID"];
+  const auto main = static_cast<pid_t>(io::leading_number(pid));
+  if (main == 0) return "";
+  const core::Assessment found = start.assess(io::ProcessGroup(main, unit, core::unit_kind(unit)));
+  if (found.state != core::ProgressState::Hung) return "";
+  return "its start showed no work for " + core::to_string(core::kIdleStartFor);
+}
+
 Status await_unit(const UnitMove& one, const std::string& invocation, const Options& options) {
+  constexpr core::Duration kStartMax = std::chrono::minutes(30);
   std::fprintf(stderr, "Waiting until %s serves. Ctrl-C undoes the setup.\n", one.unit.c_str());
-  StartWatch watch(invocation, io::Loop::now());
-  for (;;) {
+  FirstStart start;
+  for (const core::Time latest = io::Loop::now() + kStartMax;;) {
     if (const std::string why = why_unit_is_unwatched(one.unit); !why.empty())
       return fail(Code::Io, why);
-    Variables now = show_unit(one.unit, kStartProperties);
+    Variables now = show_unit(one.unit, "InvocationID,ActiveState,SubState,MainPID,ControlPID");
     if (now["ActiveState"] == "active" && serves_in_place(one.move, options)) return {};
-    if (const Status goes_on = watch.update(now, io::Loop::now()); !goes_on) {
+    const std::string why = io::Loop::now() < latest
+                                ? why_start_is_over(one.unit, now, invocation, start)
+                                : "it did not serve within " + core::to_string(kStartMax);
+    if (!why.empty()) {
       return fail(Code::Io, one.unit + " does not serve at " + to_string(one.move.engine) +
-                                " behind the gateway: " + goes_on.error().what +
-                                ". See: journalctl -u " + shell_word(one.unit));
+                                " behind the gateway: " + why + ". See: journalctl -u " +
+                                shell_word(one.unit));
     }
     FETTLE_CHECK(pause_unless_interrupted());
   }

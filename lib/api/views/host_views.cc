@@ -110,8 +110,7 @@ std::string untimed_start_note(const core::State& state, const std::string& name
   const core::Duration limit =
       std::min(core::spinning_start_limit(node.start),
                core::start_period_of(*core::find_service(state.spec, node.service)));
-  if (node.start.good_took <= node.start.longest + kTimedWithin ||
-      limit <= core::spinning_start_limit({}))
+  if (node.start.good_took <= node.start.longest + kTimedWithin || limit <= core::kSpinningStartFor)
     return "";
   return "a start of " + name + " that spins is restarted only after " + core::in_words(limit) +
          ". Fettle knows only that the last good start took at most " +

@@ -296,6 +296,7 @@ std::vector<Watch> OwnRepair::watches(std::vector<Watch> assigned) const {
     } else if (spec_of(state, own.node)->host == self_) {
       known->hints = own.hints;
       known->turn = own.turn;
+      known->hangs.start = own.hangs.start;
     }
   }
   return assigned;

@@ -254,6 +254,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
     const WallTime outage_at = outage_began(state, service.name);
     for (const NodeSpec& spec : service.nodes) {
       const NodeState& node = state.nodes.at(spec.name);
+      const std::optional<StartLimits> start_limits = start_limits_of(state, spec);
       for (const std::string& member : lookers_of(node)) {
         if (!members.contains(member)) continue;
         Watch watch{.service = service.name,
@@ -276,7 +277,7 @@ std::map<std::string, std::vector<Watch>> watches_of(const State& state,
         }
         watch.errors = service.errors;
         watch.hangs = {hang_after_of(service), has_canary(service), service.judges_work,
-                       service.hang_after > Duration{0}};
+                       service.hang_after > Duration{0}, start_limits};
         watch.elsewhere = work_elsewhere(state, balancers, spec.name, member);
         watch.triggers = triggers_at(state, spec, member);
         watch.follows_container = spec.follows_container;

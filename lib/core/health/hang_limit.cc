@@ -23,7 +23,7 @@ std::optional<AppliedLimit> reported_limit(const NodeState& node) {
 AppliedLimit hang_limit_of(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const ServiceSpec& service = *find_service(state.spec, node.service);
-  if (node.start.spins) return {HangLimit::SpinningStart, spinning_start_limit(node.start)};
+  if (node.start.spins) return {HangLimit::IdleStart, spinning_start_limit(node.start)};
   if (start_may_hang(state, node)) {
     return {HangLimit::IdleStart, start_patience(kIdleStartFor, node.start.hung_restarts)};
   }

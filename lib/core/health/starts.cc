@@ -9,8 +9,10 @@
 #include "core/health/assignment.h"
 #include "core/health/host_reports.h"
 #include "core/health/part_reports.h"
+#include "core/health/shared_gpus.h"
 #include "core/health/votes.h"
 #include "core/model/start_times.h"
+#include "core/replay/start_hangs.h"
 #include "core/state/planned_facts.h"
 #include "core/state/time_words.h"
 
@@ -46,9 +48,19 @@ struct Processes {
   Sight sight = Sight::None;
   bool idle = false;
   bool served = false, advances = false;
-  Duration took{0}, spun{0};
+  Duration took{0}, spun{0}, loaded{0};
   StartRecipe recipe;
+  std::optional<StartStall> stall;  // nothing: a host reports none
 };
+
+/// The stall of two hosts' processes together. It is a hang once both are.
+std::optional<StartStall> joint_stall(const std::optional<StartStall>& one,
+                                      const std::optional<StartStall>& other) {
+  if (!one || !other) return std::nullopt;
+  return StartStall{.limit = std::min(one->limit, other->limit),
+                    .left = std::max(one->left, other->left),
+                    .rests = one->rests && other->rests};
+}
 
 Processes processes_of(const State& state, const NodeState& node, const NodeSpec& spec) {
   Processes all{.idle = true};
@@ -58,9 +70,11 @@ Processes processes_of(const State& state, const NodeState& node, const NodeSpec
     if (said == nullptr || said->host.life == 0) return {};
     const StartReport& start = said->host.start;
     all.spun = all.life == 0 ? start.spun : std::min(all.spun, start.spun);
+    all.stall = all.life == 0 ? start.stall : joint_stall(all.stall, start.stall);
     // A worker may be left from an earlier start.
     if (host == spec.host || !has_several_parts(state, spec)) {
       all.took = std::max(all.took, start.took);
+      all.loaded = std::max(all.loaded, start.loaded);
       all.served = all.served || start.served;
     }
     all.advances = all.advances || start.advances;
@@ -172,6 +186,9 @@ void follow_headway(const State& state, const ServiceSpec& service, NodeState& n
     start.good_took = std::min(start.good_took, processes.took);
   start.served = processes.life != 0 && (start.served || processes.served);
   if (processes.served && processes.recipe != StartRecipe{}) start.good_recipe = processes.recipe;
+  if (!processes.served || state.level < kGateAssessment) return;
+  start.good_loaded = processes.loaded;
+  start.good_boots = start.boots;
 }
 
 /// A new version has not served before, and an operator's work may hold a start up on purpose.
@@ -196,42 +213,73 @@ bool awaits_first_response(const NodeState& node) {
           canary.cause == Outcome::Timeout);
 }
 
-/// When the start counts as hung if it goes on spinning; kNever: that limit does not apply.
-Time spin_ends_at(const State& state, const NodeState& node, const Processes& processes) {
-  // The host reports a longer spin every 10 s at first, and only its report confirms the hang.
-  constexpr Duration kNextReportIn = std::chrono::seconds(10);
-  const NodeStart& start = node.start;
-  if (state.level < kGateActivity || processes.spun == Duration{0} ||
-      !is_usual_start(state, node) || !awaits_first_response(node) ||
-      !is_same_recipe(processes.recipe, start.good_recipe))
-    return kNever;
-  const Duration left = spinning_start_limit(start) - processes.spun;
-  if (left > kRestartBackOffMax) return kNever;  // an old process says nothing of its start
-  return left <= Duration{0} ? state.now : state.now + std::max(left, kNextReportIn);
+/// Other starts on the node's GPUs may be waiting for this one.
+bool loads_now(const NodeStart& start) {
+  return start.phase == Phase::Loading && start.advanced_at == kNever;
 }
 
-/// `processes` is empty unless the node is down.
-void follow_hang(Applying& ap, NodeState& node, const Processes& processes) {
-  NodeStart& start = node.start;
-  const Time now = ap.state.now;
-  const bool idle = processes.idle && start_may_hang(ap.state, node);
-  const Time spin_ends = spin_ends_at(ap.state, node, processes);
-  if (!idle) start.idle_since = kNever;
-  if (start.hangs && (start.spins ? spin_ends != kNever : idle)) return;
-  Time idle_ends = kNever;
-  if (idle) {
-    start.idle_since = std::min(start.idle_since, now - kIdleStartFor);
-    idle_ends = std::max(
-        now, start_hangs_at(start.began, start.idle_since, start.longest, start.hung_restarts));
+bool waits_for_gpu(const State& state, const NodeSpec& spec) {
+  return std::ranges::any_of(state.nodes, [&](const auto& entry) {
+    const NodeSpec* other = loads_now(entry.second.start) ? spec_of(state, entry.first) : nullptr;
+    return other != nullptr && (other->host != spec.host || other->unit != spec.unit) &&
+           share_a_gpu(state, spec, *other);
+  });
+}
+
+Duration stall_limit(const NodeStart& start, Duration least) {
+  const Duration usual =
+      start_stall_limit(std::max(start.longest, start.good_took), start.good_loaded, least);
+  return start_patience(start.is_uneven ? std::min(usual, kSpinningStartFor) : usual,
+                        start.hung_restarts);
+}
+
+/// `recipe`: of the node's present processes.
+StartLimits limits_for(const State& state, const NodeState& node, const StartRecipe& recipe) {
+  const NodeStart& start = node.start;
+  StartLimits limits;
+  if (start_may_hang(state, node)) {
+    limits.idle = start_patience(kIdleStartFor, start.hung_restarts);
+    limits.idle_age = start_patience(2 * start.longest, start.hung_restarts);
   }
-  start.spins = spin_ends < idle_ends;
-  start.hangs_at = std::min(spin_ends, idle_ends);
-  start.hangs = start.hangs_at == now;
-  if (!start.hangs) return;
+  if (is_usual_start(state, node) && awaits_first_response(node) &&
+      is_same_recipe(recipe, start.good_recipe)) {
+    limits.stall = spinning_start_limit(start);
+    limits.shared_gpu = stall_limit(start, kSpinningStartFor);
+  }
+  return limits;
+}
+
+/// The limits that the hosts of a node that is down are to apply.
+StartLimits limits_for_hosts(const State& state, const NodeSpec& spec, const StartRecipe& recipe) {
+  const NodeState& node = state.nodes.at(spec.name);
+  StartLimits limits = limits_for(state, node, recipe);
+  if (limits == StartLimits{}) return limits;
+  // The restart of a hung start doubles the limits, but only for the next one.
+  if (node.start.hangs && node.start.limits != StartLimits{}) return node.start.limits;
+  limits.waits = waits_for_gpu(state, spec);
+  return limits;
+}
+
+/// Takes over what the node's hosts have found. `processes` is empty unless the node is down.
+void follow_stall(Applying& ap, const NodeSpec& spec, NodeState& node, const Processes& processes) {
+  NodeStart& start = node.start;
+  const StartLimits limits =
+      processes.life == 0 ? StartLimits{} : limits_for_hosts(ap.state, spec, processes.recipe);
+  if (std::exchange(start.limits, limits) != limits) ap.watches_changed = true;
+  std::optional<StartStall> stall = processes.stall;
+  // A host may not have heard yet that its limit no longer applies.
+  const bool has_limit =
+      limits.stall > Duration{0} || (stall && stall->rests && limits.idle > Duration{0});
+  if (!has_limit || limits.waits) stall.reset();
+  const bool hung_before = std::exchange(start.hangs, stall && stall->left == Duration{0});
+  if (hung_before && start.hangs) return;
+  start.spins = stall && !stall->rests;
+  start.hangs_at = stall ? ap.state.now + stall->left : kNever;
+  if (!stall || !start.hangs) return;
   node.start_until = Time{};
-  node.fault = {.text = start.spins
-                            ? "its start loaded nothing more for " + in_words(processes.spun)
-                            : "its start showed no work for " + in_words(now - start.idle_since),
+  node.fault = {.text = (start.spins ? "its start loaded nothing more for "
+                                     : "its start showed no work for ") +
+                        in_words(stall->limit),
                 .remedy = Remedy::Restart};
   if (node.incident) note(ap, *node.incident, "verdict.changed", node.fault.text);
 }
@@ -272,6 +320,7 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
   }
   const Processes processes = processes_of(ap.state, node, *spec);
   const bool lives = processes.life != 0;
+  const bool loaded_before = loads_now(start);
   if (lives && processes.life != start.life) begin(ap, service, node, processes.life);
   if (lives) confirm_loading(ap.state, service, node);
   follow_harm(ap, node, *spec);
@@ -286,7 +335,14 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
       start.sight = processes.sight;
   }
   follow_headway(ap.state, service, node, processes);
-  follow_hang(ap, node, verdict == Verdict::Down ? processes : Processes{});
+  const Processes failing = verdict == Verdict::Down ? processes : Processes{};
+  if (ap.state.level >= kGateAssessment) {
+    follow_stall(ap, *spec, node, failing);
+    if (loads_now(start) != loaded_before) ap.watches_changed = true;  // StartLimits::waits
+  } else {
+    replay::derive_start_hang(ap, node, limits_for(ap.state, node, failing.recipe), failing.idle,
+                              failing.spun);
+  }
 
   const bool wrong = ready && verdict == Verdict::Down && node.cause_of != kProcess &&
                      is_bad(answer_to(node, node.cause_of).verdict);
@@ -303,10 +359,17 @@ bool start_may_hang(const State& state, const NodeState& node) {
 }
 
 Duration spinning_start_limit(const NodeStart& start) {
-  const Duration twice =
-      std::chrono::ceil<std::chrono::seconds>(2 * std::max(start.longest, start.good_took));
-  const Duration least = kSpinningStartFor;
-  return start_patience(start.is_uneven ? least : std::max(least, twice), start.hung_restarts);
+  // After a boot the caches of files and compilers may be empty.
+  const bool is_same_boot = !start.good_boots.empty() && start.good_boots == start.boots;
+  return starts::stall_limit(start, is_same_boot ? kIdleStartFor : kSpinningStartFor);
+}
+
+std::optional<StartLimits> start_limits_of(const State& state, const NodeSpec& spec) {
+  if (state.level < kGateAssessment) return std::nullopt;
+  const NodeState& node = state.nodes.at(spec.name);
+  if (node.verdict != Verdict::Down || node.start.phase != NodeStart::Phase::Loading)
+    return StartLimits{};
+  return starts::limits_for_hosts(state, spec, starts::processes_of(state, node, spec).recipe);
 }
 
 Time start_outlasts_until(const State& state, const NodeState& node) {

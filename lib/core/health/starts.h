@@ -1,11 +1,13 @@
 // Starts: follows each start of a node, whoever made it, from its hosts' reports. It learns how
-// long a good start takes, confirms that one hangs, and notes harm that comes with a restart. Steps
-// of apply(); they do nothing below kGateKeepTrying.
+// long a good start takes, and notes harm that comes with a restart. Steps of apply(); they do
+// nothing below kGateKeepTrying.
 //
-// A host only reports that a start is idle, spins or advances (StartReport). The cluster decides,
-// because it knows the other parts, the health probes, and what the node did before a reboot.
+// The node's hosts decide whether a start hangs (detect/activity/start_activity.h). The cluster
+// sets their limits, because it knows the health probes, the other nodes, and what happened before
+// a reboot. A start is hung once all of its hosts say so.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "core/state/applying.h"
@@ -28,8 +30,10 @@ bool start_may_hang(const State& state, const NodeState& node);
 inline bool has_served_since(const NodeState& node, Time time) {
   return node.start.served && node.start.began >= time;
 }
-/// The length of HangLimit::SpinningStart at this node.
+/// StartLimits::stall at this node, if nothing has changed since its last good start.
 Duration spinning_start_limit(const NodeStart& start);
+/// HangSettings::start for the node's hosts.
+std::optional<StartLimits> start_limits_of(const State& state, const NodeSpec& spec);
 /// Until when a start that has outlasted the default `start_period` is spared, because it has gone
 /// on loading. A time in the past: it is not.
 Time start_outlasts_until(const State& state, const NodeState& node);

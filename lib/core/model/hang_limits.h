@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "base/bytes.h"
@@ -64,7 +65,8 @@ inline constexpr Duration kHangAfter = row_of(HangLimit::Silence).length;
 inline constexpr Duration kHangsWithoutClient = row_of(HangLimit::NoClient).length;
 inline constexpr Duration kHangsAfterNoProgress = row_of(HangLimit::Counters).length;
 inline constexpr Duration kIdleStartFor = row_of(HangLimit::IdleStart).length;
-/// The least limit of a start that spins, below kGateAssessment.
+/// The least limit of a start that spins and may have a reason to be slow: the first one after a
+/// boot, or one beside a neighbour on its GPU. Below kGateAssessment every start gets it.
 inline constexpr Duration kSpinningStartFor = std::chrono::minutes(3);
 
 /// A row, with its length at one node.
@@ -79,18 +81,38 @@ void fields(Archive& archive, AppliedLimit& limit) {
   archive(limit.row, limit.length);
 }
 
+/// The limits of a node's present start. The cluster sets them from the node's earlier starts
+/// (health/starts.h), and each of its hosts applies them (detect/activity/start_activity.h).
+/// A limit of zero does not apply.
+struct StartLimits {
+  Duration idle{0};        // without any work
+  Duration idle_age{0};    // no younger start is hung by `idle`
+  Duration stall{0};       // without loading or compiling
+  Duration shared_gpu{0};  // replaces `stall` once a neighbour has computed on the node's GPU
+  bool waits = false;      // another node is loading on the same GPU, so the time does not count
+  friend bool operator==(const StartLimits&, const StartLimits&) = default;
+};
+
+template <typename Archive>
+void fields(Archive& archive, StartLimits& limits) {
+  archive(limits.idle, limits.idle_age, limits.stall, limits.shared_gpu, limits.waits);
+}
+
 /// What a node's host needs to know of the service to apply these limits.
 struct HangSettings {
   Duration hang_after = kHangAfter;
   bool has_canary = true;
   bool judges_work = false;        // ServiceSpec::judges_work
   bool hang_after_is_set = false;  // by the operator
+  /// Nothing: the cluster is below kGateAssessment, and judges starts itself.
+  std::optional<StartLimits> start{};
 };
 
 template <typename Archive>
 void fields(Archive& archive, HangSettings& settings) {
   archive(settings.hang_after, settings.has_canary, settings.judges_work);
   since(archive, kGateOwnObserver, settings.hang_after_is_set);
+  since(archive, kGateAssessment, settings.start);
 }
 
 }  // namespace fettle::core

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,24 +67,40 @@ void fields(Archive& ar, StartRecipe& v) {
   ar(v.command, v.arguments);
 }
 
+/// A start that has loaded nothing for kIdleStartFor, and that one of its StartLimits will end.
+struct StartStall {
+  Duration limit{0};
+  Duration left{0};    // of `limit`, rounded up; zero: the start is hung
+  bool rests = false;  // its processes show no work at all
+  friend bool operator==(const StartStall&, const StartStall&) = default;
+};
+template <typename Archive>
+void fields(Archive& ar, StartStall& v) {
+  ar(v.limit, v.left, v.rests);
+}
+
 /// What a host knows of a node's newest start (health/starts.h).
 struct StartReport {
   std::uint64_t boot = 0;  // it differs after each boot of the host; 0: not known
   Sight sight = Sight::None;
-  bool idle = false;         // it has shown no work at all for kIdleStartFor
+  bool idle = false;         // below kGateAssessment: it has shown no work for kIdleStartFor
   bool port_taken = false;   // the node has no process, yet its port accepts connections
   bool memory_kill = false;  // a process of the host was killed for memory during the start
   bool served = false;       // it has served a request, or without a canary its health path
   Duration took{0};       // at most: its age when it was first seen to serve, or what its log shows
   bool advances = false;  // it has loaded, downloaded or compiled within kIdleStartFor
-  Duration spun{0};       // for how long it has not, rounded down; zero below kIdleStartFor
+  /// Below kGateAssessment: for how long it has not, rounded down; zero below kIdleStartFor.
+  Duration spun{0};
   StartRecipe recipe{};
+  Duration loaded{0};  // once it has served: for how much of its start it was seen to load
+  std::optional<StartStall> stall{};
   friend bool operator==(const StartReport&, const StartReport&) = default;
 };
 template <typename Archive>
 void fields(Archive& ar, StartReport& v) {
   ar(v.boot, v.sight, v.idle, v.port_taken, v.memory_kill);
   since(ar, kGateActivity, v.served, v.took, v.advances, v.spun, v.recipe);
+  since(ar, kGateAssessment, v.loaded, v.stall);
 }
 
 struct HostReport {

@@ -40,11 +40,12 @@ constexpr Duration start_patience(Duration at_first, std::uint32_t hung_before) 
   return doubled(at_first, hung_before, std::chrono::hours(48));
 }
 
-/// When a start counts as hung if it stays idle.
-constexpr Time start_hangs_at(Time began, Time idle_since, Duration longest_good,
-                              std::uint32_t hung_before) {
-  return std::max(idle_since + start_patience(kIdleStartFor, hung_before),
-                  began + start_patience(2 * longest_good, hung_before));
+/// How long a start may load nothing: twice a good start, and at least `least`. The part of that
+/// start in which it was seen to load counts only one and a half times, because a slower load would
+/// be seen too.
+constexpr Duration start_stall_limit(Duration longest_good, Duration loaded, Duration least) {
+  const Duration usual = (2 * longest_good) - (std::min(loaded, longest_good) / 2);
+  return std::max<Duration>(least, std::chrono::ceil<std::chrono::seconds>(usual));
 }
 
 /// How long a start keeps other starts off its GPUs at most.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/health/director_hosts.h"
+#include "core/health/host_reports.h"
 #include "core/health/liveness.h"
 #include "core/model/allow.h"
 #include "core/model/template.h"
@@ -113,6 +114,21 @@ bool run_stopped(const State& state, const Run& run, const std::string& unit) {
   return false;
 }
 
+/// The host spares a process that began after this time, or a few seconds before it, since a
+/// supervisor may have replaced the faulty one. The present process is known to be the faulty one
+/// if its host has found it hung, or if it has served and was there before the fault. Then only a
+/// later one is spared, however soon after its start it has failed.
+Time replaced_after(const State& state, const Incident& incident) {
+  constexpr Duration kClearlyLater = std::chrono::seconds(10);
+  const NodeState& node = state.nodes.at(incident.node);
+  const Time began = fault_began(state, incident);
+  const Time later = node.start.began + kClearlyLater;
+  // Just after a start, the verdict may still be that of the process before.
+  const bool is_faulty = (has_idle_processes(node) && later <= state.now) ||
+                         (node.start.served && node.start.began <= began);
+  return state.level >= kGateAssessment && is_faulty ? std::max(began, later) : began;
+}
+
 /// What a host needs to know to act on a unit. The node's own listens at its address; one part of
 /// several only once all of them have started.
 void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const std::string& unit,
@@ -152,7 +168,7 @@ void add_unit(const Applying& ap, const Run& run, const NodeSpec& spec, const st
   }
   // As it will be at the deadline, which the host knows: an order may come late.
   input["fault_age"] =
-      ap.state.now + attempt_length(ap.state, run, input) - fault_began(ap.state, incident);
+      ap.state.now + attempt_length(ap.state, run, input) - replaced_after(ap.state, incident);
 }
 
 Result<std::vector<Share>> member_shares(const Applying& ap, const Run& run, const StepSpec& step,

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "core/model/hang_limits.h"
 #include "core/model/host_report.h"
 #include "core/model/time.h"
 
@@ -21,7 +22,7 @@ struct NodeStart {
   Phase phase = Phase::Over;
   std::uint64_t life = 0;    // HostReport::life of all its hosts together
   Time began;                // when that was first reported
-  Time idle_since = kNever;  // all its hosts have seen no work since then
+  Time idle_since = kNever;  // below kGateAssessment: its hosts have seen no work since then
   Time hangs_at = kNever;    // the start counts as hung from then on
   bool hangs = false;        // that time has come
   bool memory_kill = false;  // a kill for memory during this start is counted
@@ -38,13 +39,17 @@ struct NodeStart {
 
   bool served = false;      // its host has seen this process serve
   Time settles_at;          // until then, the verdict of a start that has served may be out of date
-  bool spins = false;       // `hangs_at` is by HangLimit::SpinningStart
+  bool spins = false;       // `hangs_at` is for a start that is not idle
   Time advanced_at;         // when it last loaded or downloaded; kNever: it still does
   StartRecipe good_recipe;  // of the newest process that has served
   Duration good_took{0};    // its StartReport::took; `longest` has only watched starts
 
   /// One part was started again beside others that it may have met, which then seldom rejoin.
   bool is_uneven = false;
+
+  Duration good_loaded{0};  // StartReport::loaded of the newest process that has served
+  std::map<std::string, std::uint64_t> good_boots{};  // `boots` while that served
+  StartLimits limits{};                               // as of the node's newest verdict
 };
 constexpr NodeStart::Phase enum_last(NodeStart::Phase /*any*/) { return NodeStart::Phase::Loading; }
 
@@ -55,6 +60,7 @@ void fields(Archive& ar, NodeStart& v) {
   since(ar, kGateActivity, v.served, v.settles_at, v.spins, v.advanced_at, v.good_took,
         v.good_recipe);
   since(ar, kGateParts, v.is_uneven);
+  since(ar, kGateAssessment, v.good_loaded, v.good_boots, v.limits);
 }
 
 }  // namespace fettle::core

@@ -50,7 +50,7 @@ const POLLS = 10; // two intervals of the probe `progress`
 const NOTICE = 3; // of an exit, and of the engine's return
 
 /** @type {Case} */
-const START_SPINS = { machine: FAST, seconds: 190, real: true, rule: ({ start }) => Math.max(180, 2 * start) + POLLS };
+const START_SPINS = { machine: FAST, seconds: 70, real: true, rule: ({ start }) => Math.max(60, 2 * start) + POLLS };
 
 /** @type {Record<string, Case>} */
 const CASES = {
@@ -67,7 +67,7 @@ const CASES = {
   no_start: { machine: FAST, seconds: 200, rule: () => NO_START_SECONDS + 120 + NOTICE },
   start_hangs: { machine: FAST, seconds: 70, rule: ({ start }) => Math.max(60, 2 * start) + POLLS },
   start_spins: START_SPINS,
-  first_start_spins: { ...START_SPINS, seconds: 430, runsBefore: 240 },
+  first_start_spins: { ...START_SPINS, seconds: 310, runsBefore: 240 },
   compile_75: { machine: FAST, seconds: 75, real: true, capture: 'numba-long' },
   compile_flat: { machine: FAST, seconds: 75, real: true, capture: 'mesa-long' },
   compile_200: { machine: FAST, seconds: 200, real: true, capture: 'numba-many' },

@@ -1,5 +1,5 @@
 // Engines that ran before Fettle. It learns the time of their start from a log or a unit, so that a next start which
-// spins does not get the whole start_period. Otherwise doctor names the limit. It waits for 6 minutes.
+// spins does not get the whole start_period. Otherwise doctor names the limit. It waits for 4 minutes.
 'use strict';
 
 const assert = require('node:assert');
@@ -9,7 +9,7 @@ const { Scene, modelServer } = require('../../support/js/scene.js');
 const { vllm } = require('../../support/js/site_options.js');
 const { skipWithoutRoot } = require('../../support/js/systemd_host.js');
 
-/** Twice this is clearly more than the least limit, of 3 minutes. */
+/** Twice this is clearly more than 3 minutes, from which doctor names a limit. */
 const RUNS_BEFORE_MS = 120000;
 const LESS_THAN_START_PERIOD_MS = 600000;
 /** Its memory stays the same, because growth would pass for a load. */
@@ -51,6 +51,6 @@ test('a start that Fettle has not watched', { timeout: 1200000, skip: skipWithou
     await site.node('logs').stop();
     await site.until('nodes logs', (node) => node.verdict === 'down');
     await site.untilHealthy(LESS_THAN_START_PERIOD_MS);
-    assert.match(JSON.stringify(await site.incidentOf('logs')), /its start loaded nothing more for 3 minutes/);
+    assert.match(JSON.stringify(await site.incidentOf('logs')), /its start loaded nothing more for 1 minute/);
   });
 }));

@@ -64,7 +64,7 @@ ActivityNeeds ActivityRecorder::read(Sample& sample) {
   update_report();
   add_readings(sample);
   add_part_report(sample);
-  life().start.describe(life().usage, life().served_at != kNever, sample);
+  life().start.describe(life().usage, life().served_at != kNever, settings(), sample);
   using enum Assessment::Evidence;
   ActivityNeeds needs = needs_of_wait();
   needs.canary |= record_->parts.take_canary_request(sample.at);
@@ -153,7 +153,7 @@ void ActivityRecorder::take(ProcessSample sample) {
   life().work.take(sample, std::max(node_.rests_for(), rests_here), is_engine);
   follow_wait(sample.at - before.at);
   follow_awaited_reply();
-  life().start.take(life().usage, before);
+  life().start.take(life().usage, before, settings());
   assess_anew();
   notes_.worker.take(life().usage, assessment().report.is == Activity::Preparing);
 }

@@ -87,7 +87,11 @@ class ActivityRecorder {
   [[nodiscard]] const ProcessSample& last() const { return node_.last(); }
   [[nodiscard]] const HangSettings& settings() const { return record_->settings.hangs; }
   [[nodiscard]] const Assessment& assessment() const { return record_->assessment; }
-  [[nodiscard]] bool is_hung() const { return assessment().state == Assessment::State::Hung; }
+  /// A hung start fails no probe, since it may be waiting for a part on another host.
+  [[nodiscard]] bool is_hung() const {
+    return assessment().state == Assessment::State::Hung &&
+           assessment().evidence != Assessment::Evidence::Start;
+  }
 
   WorkRecord* record_;
   ProcessSigns node_;

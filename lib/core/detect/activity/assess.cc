@@ -263,6 +263,16 @@ Assessment assess_processes(const WorkRecord& record) {
   return found;
 }
 
+/// Until the node has served, the limits of its start apply too.
+Assessment with_start(const WorkRecord& record, Assessment found) {
+  const ProcessRecord::Life& life = record.processes.life;
+  if (life.served_at != kNever || found.state == State::Hung) return found;
+  Assessment start = life.start.assess(life.usage, false, record.settings.hangs);
+  if (start.state != State::Hung && start.deadline >= found.deadline) return found;
+  start.report = std::move(found.report);  // StartReport tells the cluster of a start
+  return start;
+}
+
 /// Of a node whose processes this host does not see.
 Assessment take_report(const WorkRecord& record) {
   if (!record.balancer.remote.is_stuck)
@@ -275,8 +285,9 @@ Assessment take_report(const WorkRecord& record) {
 
 Assessment assess(const WorkRecord& record) {
   using enum Assessment::State;
-  Assessment found = record.processes.are_running ? assessing::assess_processes(record)
-                                                  : assessing::take_report(record);
+  Assessment found = record.processes.are_running
+                         ? assessing::with_start(record, assessing::assess_processes(record))
+                         : assessing::take_report(record);
   found.counters = assessing::assess_counters(record);
   if (found.counters.stall) {
     const Assessment& before = record.assessment;

@@ -16,6 +16,7 @@
 //   Spinning   they are busy, and show nothing else            `steps` or `shared_gpu`
 //
 // The last column names rows of kHangLimits. A hang lasts for as long as its evidence does.
+// start_activity.h has the part for a node that has not served yet.
 #pragma once
 
 #include "core/detect/record/work_record.h"

@@ -1,11 +1,9 @@
 #include "core/repair/next/start_steps.h"
 
 #include <algorithm>
-#include <ranges>
-#include <set>
 
-#include "base/text.h"
 #include "core/health/liveness.h"
+#include "core/health/shared_gpus.h"
 #include "core/health/starts.h"
 #include "core/model/start_times.h"
 #include "core/repair/parts.h"
@@ -25,47 +23,19 @@ bool starts_its_node(const State& state, const Run& run, std::size_t step) {
   return starts && (act.uses.empty() || act.uses == spec->unit);
 }
 
-/// The GPUs that the spec names, and those on which the node was seen, as in NodeStart::gpus.
-std::set<std::string> known_gpus(const NodeState& node, const NodeSpec& spec) {
-  std::set<std::string> gpus = node.start.gpus;
-  for (const PartSpec& part : parts_of(spec)) {
-    std::string words = lower_case(joined(part.gpus));  // one entry may be a list, too
-    std::erase(words, ' ');
-    for (const auto range : std::views::split(words, ',')) {
-      const std::string word(range.begin(), range.end());
-      gpus.insert(part.host + "/" + word.substr(0, word.find(':')));  // `0:1` is a part of GPU 0
-    }
-  }
-  return gpus;
-}
-
-/// Both are `HOST/WORD`. The word `all` stands for each GPU of its host, and a UUID may be cut
-/// short.
-bool includes_gpu(std::string_view named, std::string_view gpu) {
-  if (named.contains("/gpu-")) return gpu.starts_with(named);
-  return named == gpu ||
-         (named.ends_with("/all") && gpu.starts_with(named.substr(0, named.rfind('/') + 1)));
-}
-
 }  // namespace
 
 std::optional<Hold> gpu_turn_hold(const State& state, const std::string& name) {
   const NodeSpec* spec = spec_of(state, name);
   if (state.level < kGateGpuTurns || spec == nullptr) return std::nullopt;
   const NodeState& node = state.nodes.at(name);
-  const std::set<std::string> gpus = known_gpus(node, *spec);
-  if (gpus.empty() || node.start.turn_until > state.now) return std::nullopt;
-  const auto is_shared = [&](const std::string& gpu) {
-    return std::ranges::any_of(gpus, [&](const std::string& own) {
-      return includes_gpu(own, gpu) || includes_gpu(gpu, own);
-    });
-  };
+  if (node.start.turn_until > state.now) return std::nullopt;
   std::optional<Hold> hold;
   for (const auto& [other_name, other] : state.nodes) {
     if (other.start.turn_until <= (hold ? hold->until : state.now)) continue;
     const NodeSpec* other_spec = spec_of(state, other_name);
     if (other_spec == nullptr || runs_as(*other_spec, parts_of(*spec))) continue;
-    if (std::ranges::none_of(known_gpus(other, *other_spec), is_shared)) continue;
+    if (!share_a_gpu(state, *spec, *other_spec)) continue;
     hold = {Rule::GpuTurn, other_name + " is starting on the same GPU", other.start.turn_until};
   }
   return hold;

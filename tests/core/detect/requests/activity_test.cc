@@ -121,7 +121,7 @@ TEST(IdleNode, AKnownEngineNeedNotHaveBeenSeenBusy) {
 
 TEST(IdleNode, AStartUpBehindAnOpenPortDoesNotShowThatTheyCompute) {
   Engine proxy(milliseconds(900));
-  proxy.rule = NodeActivity(proxy.record);
+  proxy.rule = ActivityRecorder(proxy.record);
   proxy.run(10, milliseconds(900));
   proxy.now.canary_waits = true;
   EXPECT_EQ(proxy.run(300), 0);
@@ -386,8 +386,9 @@ TEST(FailingHealthPath, TheObserversGetTimeToSeeThatAJobHasEnded) {
 }
 
 /// The report of a start after so many seconds.
-StartReport start_after(int length, const Each& each) {
+StartReport start_after(int length, const Each& each, std::optional<StartLimits> limits = {}) {
   Engine engine;
+  if (limits) engine.rule.watch({.hangs = {.start = limits}});
   ++engine.life;
   engine.now = {
       .at = engine.now.at, .has_details = true, .io = 0, .gpu = GpuUse::NoGpu, .may_start = true};
@@ -445,6 +446,66 @@ TEST(StartActivity, ItSpinsFromWhenItLastLoaded) {
   EXPECT_EQ(start_after(285, loads_then_logs),
             (StartReport{.sight = Sight::Engine, .spun = minutes(3)}));
   EXPECT_EQ(start_after(285, [](auto& one, int) { one.io.reset(); }).spun, Duration{0});
+}
+
+constexpr StartLimits kUsualLimits{
+    .idle = minutes(1), .idle_age = minutes(5), .stall = seconds(90), .shared_gpu = minutes(3)};
+
+/// The second in which the host first reports that the start is hung; 0: not within 400 s.
+int start_hangs_after(const Each& each, const StartLimits& limits = kUsualLimits) {
+  Engine engine;
+  engine.rule.watch({.hangs = {.start = limits}});
+  ++engine.life;
+  engine.now = {
+      .at = engine.now.at, .has_details = true, .io = 0, .gpu = GpuUse::NoGpu, .may_start = true};
+  for (int second = 0; second < 400; ++second) {
+    each(engine.now, second);
+    engine.run(1, Duration{0});
+    const std::optional<StartStall>& stall = engine.sample.host.start.stall;
+    if (stall && stall->left == Duration{0}) return second;
+  }
+  return 0;
+}
+
+void spins_in_start(ProcessSample& one, int /*second*/) { one.cpu += kBusy; }
+
+TEST(StartActivity, ItIsHungAtTheFirstOfItsLimits) {
+  const auto rests = [](auto&, int) {};
+  EXPECT_EQ(start_hangs_after(spins_in_start), 90);
+  EXPECT_EQ(start_hangs_after(rests), 90);
+  EXPECT_EQ(start_hangs_after(rests, {.idle = minutes(1)}), 60);
+  EXPECT_EQ(start_hangs_after(rests, {.idle = minutes(1), .idle_age = minutes(5)}), 300);
+  EXPECT_EQ(start_hangs_after(spins_in_start, {.idle = minutes(1)}), 0);
+  EXPECT_EQ(start_hangs_after(rests, {}), 0);
+  EXPECT_EQ(start_after(65, spins_in_start, kUsualLimits),
+            (StartReport{.stall = StartStall{seconds(90), seconds(30)}}));
+}
+
+TEST(StartActivity, AWaitForANeighbourDoesNotCount) {
+  const auto beside_gpu_neighbour = [](auto& one, int at) {
+    one.cpu += kBusy;
+    one.gpu = GpuUse::Busy;
+    one.gpu_neighbour = at < 30;
+  };
+  EXPECT_EQ(start_hangs_after(beside_gpu_neighbour), 180);
+  const auto on_busy_cpus = [](auto& one, int) {
+    one.cpu += kBusy;
+    one.core_wait = 0.5;
+  };
+  EXPECT_EQ(start_hangs_after(on_busy_cpus), 180);
+  StartLimits waits = kUsualLimits;
+  waits.waits = true;
+  EXPECT_EQ(start_hangs_after([](auto&, int) {}, waits), 0);
+}
+
+TEST(StartActivity, ItReportsHowLongAGoodStartWasSeenToLoad) {
+  const auto loads_then_serves = [](auto& one, int at) {
+    one.cpu += kBusy;
+    one.loaded_bytes = at <= 30 || at > 70 ? kMiB : 0;
+    one.port_open = at >= 60;
+    if (at == 62) one.served_at = one.at;
+  };
+  EXPECT_EQ(start_after(100, loads_then_serves, kUsualLimits).loaded, seconds(31));
 }
 
 }  // namespace fettle::core::activity_test

@@ -2,6 +2,7 @@
 // against planted defects too (tests/sim/mutants).
 #include <gtest/gtest.h>
 
+#include "core/detect/activity/start_activity.h"
 #include "core/health/hang_limit.h"
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/next/next_act.h"
@@ -53,6 +54,7 @@ class Host : public ToldStory {
 
   void reports(const std::string& name = "a", StopSign stop = StopSign::None) {
     const bool lives = lives_[name] != 0;
+    if (name == "a") start.stall = stall();
     says("m2", name,
          {.question = kProcess,
           .grade = lives ? Verdict::Healthy : Verdict::Down,
@@ -62,6 +64,7 @@ class Host : public ToldStory {
   }
   void spawns(const std::string& name = "a", StopSign stop = StopSign::None) {
     lives_[name] = ++processes_;
+    if (name == "a") spawned_at_ = now;
     start.idle = start.memory_kill = false;
     reports(name, stop);
   }
@@ -74,6 +77,9 @@ class Host : public ToldStory {
     waits(kIdleStartFor);
     start.idle = true;
     reports();
+  }
+  [[nodiscard]] std::optional<StartLimits> limits() const {
+    return engine.watches("m2").at(0).hangs.start;
   }
   void restart_ends(const std::string& name, const TaskResult& result) {
     const auto task = std::find_if(performed.rbegin(), performed.rend(), [&](const Task& one) {
@@ -101,6 +107,7 @@ class Host : public ToldStory {
   /// Lets time pass, answers what is cancelled as a host does, and checks for dead ends.
   void waits(Duration length) {
     live(length);
+    if (stall() != start.stall) return reports();
     for (const Effect& effect : engine.outstanding()) {
       const auto* cancel = std::get_if<effect::Cancel>(&effect);
       if (cancel != nullptr) tell(command::TaskFinished{cancel->key, {TaskState::InDoubt, "", {}}});
@@ -127,6 +134,21 @@ class Host : public ToldStory {
   StartReport start;
 
  private:
+  /// How m2 assesses node `a`, which has been idle since it was spawned if `start.idle` is set.
+  [[nodiscard]] std::optional<StartStall> stall() const {
+    if ((!start.idle && start.spun == Duration{0}) || !limits()) return std::nullopt;
+    const Duration age = now - spawned_at_;
+    const Assessment found = assess_start({.now = now,
+                                           .age = age,
+                                           .idle_for = start.idle ? age : Duration{0},
+                                           .stalled_for = start.spun},
+                                          *limits());
+    if (found.deadline > now + hours(1)) return std::nullopt;
+    return StartStall{found.report.limit->length, std::max(found.deadline - now, Duration{0}),
+                      start.idle};
+  }
+
+  Time spawned_at_;
   std::map<std::string, std::uint64_t> lives_;
   std::uint64_t processes_ = 0;
   DeadEnds dead_ends_;
@@ -316,10 +338,42 @@ TEST(SpinningStart, ItGetsThreeMinutesOrTwoGoodStartsAndThenThePatienceDoubles) 
   for (const auto& [good, limit] : {std::pair(10, 180), std::pair(150, 300)}) {
     Host host(slow_starters({"a"}));
     crash_after_good_start(host, seconds(good));
+    if (host.limits()) ++host.start.boot;  // else it gets only a minute
     EXPECT_EQ(spin_until_restart(host), limit);
     EXPECT_TRUE(host.node("a").reason.starts_with("its start loaded nothing more"));
     EXPECT_EQ(spin_until_restart(host), 2 * limit);
   }
+}
+
+TEST(SpinningStart, InTheSameBootItGetsAMinuteOrTwoGoodStartsLessHalfOfTheirLoad) {
+  for (const auto& [good, loaded, limit] :
+       {std::tuple(1, 0, 60), std::tuple(80, 0, 160), std::tuple(80, 80, 120)}) {
+    Host host(slow_starters({"a"}));
+    host.start.loaded = seconds(loaded);
+    crash_after_good_start(host, seconds(good));
+    EXPECT_EQ(spin_until_restart(host), limit);
+    EXPECT_EQ(host.limits()->stall, seconds(limit)) << "a doubling would end the hang";
+    EXPECT_EQ(host.limits()->shared_gpu, minutes(3));
+    EXPECT_EQ(spin_until_restart(host), 2 * limit);
+  }
+}
+
+TEST(SpinningStart, ItWaitsWhileAnotherNodeLoadsOnItsGpu) {
+  Host host(neighbours({{"a", {"0"}}, {"b", {"0"}}, {"c", {"1"}}}));
+  crash_after_good_start(host, seconds(1));
+  host.spawns();
+  for (const std::string other : {"c", "b"}) {
+    host.start.advances = true;
+    host.crashes(other);
+    host.spawns(other);
+    EXPECT_EQ(host.limits()->waits, other == "b");
+  }
+  host.start.advances = false;
+  host.start.spun = minutes(1);
+  host.reports();
+  EXPECT_FALSE(host.node("a").start.hangs) << "its host had not heard of that yet";
+  host.reports("b");
+  EXPECT_FALSE(host.limits()->waits);
 }
 
 TEST(SpinningStart, ItNeedsAGoodStartOfTheSameProgramFlagsAndModel) {
@@ -433,6 +487,29 @@ TEST(KeepTrying, AnExitCountsAlsoWhereOnlyTheRuntimeShowsIt) {
       << "else its host would replace a successor that is loading";
 }
 
+TEST(EarlyFault, ItsProcessIsNotTakenForASupervisorsReplacement) {
+  for (const bool is_hang : {true, false}) {
+    Host host(slow_starters({"a"}));
+    const Time spawned_at = host.now;
+    host.start.served = !is_hang;
+    host.spawns();
+    host.waits(seconds(21));
+    for (const std::string& observer : is_hang ? Names{"m2"} : Names(host.node("a").observers)) {
+      host.says(observer, "a",
+                {.question = is_hang ? kProcess : Question{FaultClass::Reachability, From::Each},
+                 .grade = Verdict::Down,
+                 .outcome = is_hang ? Outcome::NoProgress : Outcome::Refused,
+                 .age = seconds(20),
+                 .host = is_hang ? HostReport{.life = 2, .start = host.start} : HostReport{}});
+    }
+    host.waits(seconds(5));
+    ASSERT_EQ(host.restarts(), 1U) << host.next().text;
+    const Task& task = host.performed.back();
+    const Time fault = task.deadline - std::get<Duration>(task.input.at("fault_age"));
+    EXPECT_GT(fault - spawned_at, seconds(5)) << "within that time, its host would spare it";
+  }
+}
+
 TEST(KeepTrying, ASupervisorsLateStartGetsAWholeStartPeriod) {
   Host host(slow_starters({"a"}));
   host.crashes();
@@ -450,7 +527,10 @@ TEST(HungStart, AllPartsMustBeIdle) {
               {.question = kProcess,
                .grade = Verdict::Healthy,
                .outcome = Outcome::Pass,
-               .host = {.life = 100, .start = {.sight = Sight::Engine, .idle = idle}}});
+               .host = {.life = 100,
+                        .start = {.sight = Sight::Engine,
+                                  .idle = idle,
+                                  .stall = idle ? host.start.stall : std::nullopt}}});
   };
   worker(false);
   host.crashes();
