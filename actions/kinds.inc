@@ -52,7 +52,7 @@ FETTLE_KIND(unit_restart, .name = "unit.restart",
                         {.name = "kill_after", .type = OptionType::Span,
                          .min = 1'000'000'000, .max = 3'600'000'000'000,
                          .doc = "stop timeout; then all of its processes are killed; default: its "
-                                "own, at least 30s, or 5s in a confirmed hang"}},
+                                "own, at least 30s, or 1s in a confirmed hang"}},
             .means = {.does = Does::Restart, .idempotent = true, .destructive = true,
                       .lowers = true, .starts = true},
             .allow = "units")
@@ -72,7 +72,7 @@ FETTLE_KIND(unit_stop, .name = "unit.stop", .doc = "stop the node's unit or cont
                         {.name = "kill_after", .type = OptionType::Span,
                          .min = 1'000'000'000, .max = 3'600'000'000'000,
                          .doc = "stop timeout; then all of its processes are killed; default: its "
-                                "own, at least 30s, or 5s in a confirmed hang"}},
+                                "own, at least 30s, or 1s in a confirmed hang"}},
             .means = {.does = Does::Work, .idempotent = true, .reversible = true,
                       .destructive = true, .lowers = true, .starts = true},
             .allow = "units")

@@ -20,6 +20,8 @@
 namespace fettle::core {
 namespace {
 
+constexpr Duration kSilentKilledAfter = std::chrono::seconds(5);
+
 bool may_keep_trying(const State& state, const Incident& incident) {
   const ServiceSpec* service = find_service(state.spec, incident.service);
   return state.level >= kGateKeepTrying && service != nullptr && service->keep_trying;
@@ -154,6 +156,12 @@ std::optional<NoRestart> why_no_own_restart(const State& state, const std::strin
                      : why_not_again(state, state.incidents.at(node.incident.value()));
 }
 
+/// A kill at once could hit the successor of a process that does end on the order to stop. Within a
+/// second such a process is gone, and a client such as `docker` has passed the order on.
+Duration hung_killed_after(const State& state) {
+  return state.level >= kGateAssessment ? std::chrono::seconds(1) : kSilentKilledAfter;
+}
+
 PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
   PlaybookSpec playbook = repair_playbook(state.spec);
   if (state.level < kGateNoDeadEnd) return playbook;
@@ -171,7 +179,8 @@ PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
   // The order to stop wakes a stopped process, which would first finish responses that nobody
   // reads. Parts stop in turn, so their times add up.
   const bool stopped = activity_of(state, node).is == Activity::Stopped;
-  const Duration grace = stopped || is_in_parts ? std::chrono::seconds(2) : kHungKilledAfter;
+  Duration grace = stopped || is_in_parts ? std::chrono::seconds(2) : kSilentKilledAfter;
+  if (is_hung(state, service, name)) grace = std::min(grace, hung_killed_after(state));
   for (StepSpec& step : playbook.steps) {
     if (step.declared.means.does == Does::Restart) step.input["kill_after"] = grace;
   }

@@ -20,7 +20,6 @@ namespace fettle::core {
 
 /// A new process whose port is still closed may be loading, also if `start_period` is too short.
 inline constexpr Duration kSlowestStart = std::chrono::minutes(15);
-inline constexpr Duration kHungKilledAfter = std::chrono::seconds(5);
 
 /// Why the node gets no built-in restart, however long it stays down.
 enum class NoRestart : std::uint8_t {
@@ -39,6 +38,8 @@ enum class NoRestart : std::uint8_t {
 };
 /// Of a node that has an incident.
 std::optional<NoRestart> why_no_own_restart(const State& state, const std::string& name);
+/// How long the stop of a node may take whose hang is confirmed.
+Duration hung_killed_after(const State& state);
 /// The built-in playbook for the node. A hung process ignores SIGTERM, so it is killed sooner.
 PlaybookSpec own_restart_playbook(const State& state, const std::string& name);
 /// The back-off, and the time in which the node may only be compiling.

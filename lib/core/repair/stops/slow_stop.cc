@@ -44,7 +44,8 @@ void choose_kill_after(const State& state, const Run& run, const std::string& un
   const StepProgress& step = run.steps[run.step];
   const ServiceSpec& service = *find_service(state.spec, state.nodes.at(step.node).service);
   const bool is_own = part_act(step) != nullptr || unit == spec_of(state, step.node)->unit;
-  if (is_own && is_hung(state, service, step.node)) input.try_emplace(kKillAfter, kHungKilledAfter);
+  if (is_own && is_hung(state, service, step.node))
+    input.try_emplace(kKillAfter, hung_killed_after(state));
 }
 
 Duration attempt_length(const State& state, const Run& run, const Options& input) {

@@ -238,6 +238,15 @@ TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
   EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(seconds(5))));
 }
 
+TEST(RestartPolicy, AConfirmedHangIsKilledAfterASecond) {
+  Site site;
+  site.stalls("a");
+  site.reports("a", {.pending = Pending::Hung});
+  site.until_restart();
+  const seconds grace(EngineStory::level >= kGateAssessment ? 1 : 5);
+  EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(grace)));
+}
+
 // The forecast also dates the alert's next update, which is replicated. So level 6 keeps its own.
 TEST(RestartPolicy, AStallThatObserversSeeOneByOneIsForecastFromItsVerdictSinceLevel7) {
   const std::uint32_t newest = EngineStory::level;
