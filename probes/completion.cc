@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "core/detect/engine_reading.h"
 #include "gateway/formats/adapter.h"
 #include "gateway/formats/failure.h"
 #include "probes/engine_json.h"
@@ -58,6 +59,17 @@ std::string text_of(const json& one) {
     if (std::string text = text_at(one, place); !text.empty()) return text;
   }
   return "";
+}
+
+/// The count of written tokens, as OpenAI's API, Ollama and llama.cpp report it; 0: there is none.
+std::size_t tokens_reported_in(const json& one) {
+  static const std::vector<Path> kPlaces{
+      {"usage", "completion_tokens"}, {"eval_count"}, {"timings", "predicted_n"}};
+  for (const Path& place : kPlaces) {
+    const json* tokens = at(one, place);
+    if (tokens != nullptr && tokens->is_number_unsigned()) return tokens->get<std::size_t>();
+  }
+  return 0;
 }
 
 bool is_blank(std::string_view text) {
@@ -207,9 +219,9 @@ void Completion::piece(std::string_view text, core::Duration since) {
   const std::string streamed =
       gateway::spans::text_of(parts.has_text() ? parts.text : parts.reasoning);
   wrote(streamed.empty() ? text_of(one) : streamed, since);
-  const json* tokens = at(one, {"usage", "completion_tokens"});
-  if (tokens != nullptr && tokens->is_number_unsigned()) {
-    tokens_ = std::max(tokens_, tokens->get<std::size_t>());
+  if (const std::size_t tokens = tokens_reported_in(one); tokens > 0) {
+    tokens_ = std::max(tokens_, std::min(tokens, kBytesMax));  // a false count must not overflow
+    counted_ = true;
   }
 }
 
@@ -233,6 +245,7 @@ void Completion::wrote(const std::string& text, core::Duration since) {
   if (!first_) first_ = since;
   last_token_ = since;
   ++tokens_;
+  ++events_;
   text_ = beginning(text_ + text, text_max_);
 }
 
@@ -285,7 +298,11 @@ Completion::Result Completion::judge_text(const std::string& question) {
 core::Values Completion::readings() const {
   core::Values values{{"tokens", double(tokens_)}, {"text", text_}, {"gap", gap_}};
   if (first_) values["ttft"] = *first_;
-  if (first_ && tokens_ > 1) values["tpot"] = (last_token_ - *first_) / std::int64_t(tokens_ - 1);
+  if (first_ && events_ > 1) {
+    const auto later = std::int64_t(tokens_ - 1);
+    values["tpot"] = (last_token_ - *first_) / later;
+    if (counted_) values[core::kTokensPerEvent] = double(later) / double(events_ - 1);
+  }
   if (!model_.empty()) values["model"] = model_;
   return values;
 }

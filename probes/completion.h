@@ -31,8 +31,10 @@ class Completion {
   /// The same for an answer that is one JSON text and no completion, for error().
   void take_whole(std::string_view body) { piece(body, {}); }
 
-  /// So many words of it are here.
+  /// So many tokens of it are here: by the server's count, or else one for each event with text.
   std::size_t tokens() const { return tokens_; }
+  /// The server has reported its count of tokens.
+  bool is_counted() const { return counted_; }
 
   struct Result {
     core::Outcome outcome = core::Outcome::Pass;
@@ -55,7 +57,7 @@ class Completion {
   bool is_prose() const { return !labels_; }
   /// How long Ollama took to get the model ready.
   std::optional<core::Duration> load_duration() const { return load_duration_; }
-  /// ttft, gap, tokens, text, model.
+  /// ttft, gap, tpot, tokens, tokens_per_event, text, model.
   core::Values readings() const;
 
  private:
@@ -80,6 +82,8 @@ class Completion {
   std::string error_;  // that it reports in the middle of an answer
   int error_code_ = 0;
   std::size_t tokens_ = 0;
+  std::size_t events_ = 0;  // with text
+  bool counted_ = false;
   std::optional<core::Duration> first_;  // of its tokens
   std::optional<core::Duration> load_duration_;
   core::Duration last_token_{0};

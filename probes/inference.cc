@@ -20,6 +20,7 @@
 #include "probes/canary/prompt_prefix.h"
 #include "probes/canary/repetition.h"
 #include "probes/canary/result_check.h"
+#include "probes/canary/usage_option.h"
 #include "probes/canary/vectors.h"
 #include "probes/completion.h"
 #include "probes/engine_json.h"
@@ -157,6 +158,7 @@ class InferenceProbe final : public Probe {
     prefix_.add(asked_, readings_.empty(), choice_, node_);
     asked_.max_tokens = max_tokens;
     asked_.stream = ways_[way_];
+    asked_.usage = is_timed_stream() && usage_.ask(io::Loop::now());
     asked_.load_options = choice_.load_options;
     answer_ = {};
     body_.clear();
@@ -175,6 +177,10 @@ class InferenceProbe final : public Probe {
         asked_.path, request_body(asked_), patience,
         [this](std::string_view bytes, core::Duration since) { return take(bytes, since); },
         [this](int status) { answered(status); });
+  }
+
+  bool is_timed_stream() const {
+    return asked_.stream && is_text(asked_.kind) && !suspected_after_;
   }
 
   bool take(std::string_view bytes, core::Duration since) {
@@ -200,8 +206,10 @@ class InferenceProbe final : public Probe {
     if (status == 200) node_.record().canary_responded = io::Loop::now();
     stall_.stop();
     Reply reply = is_text(asked_.kind) ? text_reply(status) : numbers_reply(status);
+    const bool asked_usage = std::exchange(asked_.usage, false);
     if (reply.outcome != Outcome::Pass && !broke_off_in_loop(reply))
-      return failed(std::move(reply));
+      return asked_usage && usage_.is_trial() ? pose_anew() : failed(std::move(reply));
+    if (is_timed_stream()) usage_.passed(asked_usage, answer_.is_counted(), io::Loop::now());
     record().passed.insert(asked_.kind);
     if (choice_.server == Server::Ollama) chooser_.ollama().has_responded();
     const auto load = answer_.load_duration();
@@ -300,6 +308,11 @@ class InferenceProbe final : public Probe {
                                    " numbers, and had " + std::to_string(own.embedding_length)};
   }
 
+  void pose_anew() {
+    readings_.clear();
+    pose(spec_.prompt, spec_.max_tokens);
+  }
+
   void failed(Reply reply) {
     const bool on_demand = choice_.server == Server::LlamaRouter && !choice_.loads;
     if (on_demand && reply.detail.ends_with("model is not loaded")) {
@@ -307,10 +320,7 @@ class InferenceProbe final : public Probe {
     }
     const bool first = way_ == 0 && !suspected_after_;
     const std::optional<Reply> result = first ? search_->failed(reply) : std::move(reply);
-    if (!result) {
-      readings_.clear();
-      return pose(spec_.prompt, spec_.max_tokens);
-    }
+    if (!result) return pose_anew();
     if (choice_.none_listed && result->outcome == Outcome::CannotProbe) {
       return client_.give_up(core::Obstacle::NoModel, "it lists no model: give the node one");
     }
@@ -474,6 +484,7 @@ class InferenceProbe final : public Probe {
   std::vector<bool> ways_;  // of asking, one after the other: word by word, or whole
   core::InferencePolicy::Canary canary_;
   PromptPrefix prefix_;
+  UsageOption usage_;
   ProbedNode node_;
 
   // Of the present probe.

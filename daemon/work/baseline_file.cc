@@ -1,5 +1,6 @@
 #include "daemon/work/baseline_file.h"
 
+#include <format>
 #include <mutex>
 #include <utility>
 
@@ -10,9 +11,12 @@
 namespace fettle::daemon {
 namespace {
 
+/// The format that is written. Each is a level of the archive, so the older ones stay readable.
+constexpr std::uint32_t kBaselinesFormat = 2;
+
 /// The file's first line: its format, and a checksum of the rest.
-std::string baselines_header(std::string_view rest) {
-  return "baselines 1 " + std::to_string(stable_hash(rest)) + "\n";
+std::string baselines_header(std::string_view rest, std::uint32_t format = kBaselinesFormat) {
+  return std::format("baselines {} {}\n", format, stable_hash(rest));
 }
 
 }  // namespace
@@ -42,8 +46,9 @@ SavedBaselines BaselineFile::read() const {
   const auto bytes = io::read_file(writer_->path, kBytesMax);
   if (!bytes) return {};
   const std::string_view rest = std::string_view(*bytes).substr(bytes->find('\n') + 1);
-  if (bytes->starts_with(baselines_header(rest))) {
-    if (auto saved = decode<SavedBaselines>(rest)) return *std::move(saved);
+  for (std::uint32_t format = 1; format <= kBaselinesFormat; ++format) {
+    if (!bytes->starts_with(baselines_header(rest, format))) continue;
+    if (auto saved = decode<SavedBaselines>(rest, format)) return *std::move(saved);
   }
   log::warn("baselines.ignored: " + writer_->path +
             " is damaged or of another version, so the nodes' speeds are learned anew");

@@ -1,6 +1,6 @@
 // BaselineFile: keeps the nodes' usual speeds and GPU shares over a restart of this member, in the
 // data directory. Otherwise a node's slowness would become its baseline. A file that is damaged, or
-// of another format, is ignored. Work loop only.
+// of a newer format, is ignored. Work loop only.
 #pragma once
 
 #include <map>

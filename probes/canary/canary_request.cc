@@ -53,6 +53,7 @@ json openai_body(const Question& q, std::string_view path) {
   }
   json body{{"temperature", q.temperature}, {"stream", q.stream}};
   body[path.ends_with("/completion") ? "n_predict" : "max_tokens"] = q.max_tokens;
+  if (q.stream && q.usage) body["stream_options"] = {{"include_usage", true}};
   if (q.uncached) body["cache_prompt"] = false;
   if (q.kind == RequestKind::Chat) {
     body["messages"] = one_message(q.prompt);

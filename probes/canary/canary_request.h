@@ -18,6 +18,7 @@ struct Question {
   std::int64_t max_tokens = 0;
   double temperature = 0;
   bool stream = false;
+  bool usage = false;        // a stream of OpenAI's API is to end with its count of tokens
   bool raw = false;          // Ollama's `/api/generate` applies no template
   std::size_t logprobs = 0;  // of so many candidates for each token
   /// For Ollama's own API: those that decide how a model is loaded, such as `num_ctx`.

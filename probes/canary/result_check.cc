@@ -118,7 +118,7 @@ void ResultCheck::note_speed() {
   if (!passed_ || passed_->cached || choice_.model != depth_model_) return;
   const auto first = core::reading_in<core::Duration>(passed_->readings, "ttft");
   if (!first) return;
-  const auto step = core::reading_in<core::Duration>(passed_->readings, "tpot");
+  const auto step = core::step_time_in(passed_->readings);
   const core::Duration time =
       std::max(*first - step.value_or(core::Duration{0}), core::Duration{0}) / kPromptTokens;
   token_time_ = std::min(token_time_.value_or(time), time);

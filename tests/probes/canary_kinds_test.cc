@@ -19,6 +19,31 @@ TEST_F(CanaryKinds, ItChatsWithTheBaseModelByDefault) {
   EXPECT_EQ(vllm.take_questions(), (Lines{kChatStreamRoute, kChatRoute}));
 }
 
+TEST_F(CanaryKinds, AStreamAsksForItsCountOfTokensOnceItHasPassedWithoutOne) {
+  const auto asks = [this](Node& one) {
+    one.requests.clear();
+    EXPECT_TRUE(ends(one, Outcome::Pass));
+    return std::ranges::count_if(one.requests, [](const FakeEngine::Request& request) {
+      return request.body.contains("stream_options");
+    });
+  };
+  for (const char* engine : {"vllm", "sglang", "tgi", "llamacpp"}) {
+    Node& one = node(engine, "ready");
+    one.name = engine;
+    EXPECT_EQ(asks(one), 0) << engine;
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(asks(one), one.name == "llamacpp" ? 0 : 1) << engine;
+    nodes_.clear();
+  }
+  for (const int status : {400, 422, 500}) {
+    Node& strict = node("vllm", "ready");
+    strict.on(kChatRoute, [status](const FakeEngine::Request& request) {
+      return request.body.contains("stream_options") ? FakeEngine::Response{status, "unknown key"}
+                                                     : chat_response("7 4 1", 0);
+    });
+    for (const int expected : {0, 1, 0, 0}) EXPECT_EQ(asks(strict), expected) << status;
+  }
+}
+
 TEST_F(CanaryKinds, TheUsersKindComesBeforeTheDefaultAndTheSpecBeforeBoth) {
   hints_.kind = RequestKind::Completions;
   Node& by_users = node("vllm", "ready");

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/rng.h"
+#include "core/detect/engine_reading.h"
 
 namespace fettle::probes {
 namespace completion_test {
@@ -141,6 +142,27 @@ TEST(Completion, ErrorsCutsAndTextThatIsNotJsonAreNoTokens) {
         "data:{\"token\":{\"text\":\"7\"},\"generated_text\":null}\n\n"}) {
     EXPECT_EQ(read(cut).result.detail, "its response broke off") << cut;
   }
+}
+
+TEST(Completion, TokensAreTimedByTheServersCountAndStepsByEvents) {
+  const auto readings_with = [](const std::string& count) {
+    Completion completion;
+    for (const int at : {100, 170, 240})
+      completion.take(R"({"choices":[{"text":" a b"}]})"
+                      "\n",
+                      milliseconds(at));
+    completion.take(R"({"choices":[{"finish_reason":"stop"}])" + count + "}\n", milliseconds(900));
+    return completion.readings();
+  };
+  for (const char* count : {R"(,"usage":{"completion_tokens":8})", R"(,"eval_count":8)",
+                            R"(,"timings":{"predicted_n":8})"}) {
+    const core::Values readings = readings_with(count);
+    EXPECT_EQ(readings.at("tpot"), core::Value(core::Duration(milliseconds(20)))) << count;
+    EXPECT_EQ(core::step_time_in(readings), milliseconds(70)) << count;
+  }
+  EXPECT_EQ(core::step_time_in(readings_with("")), milliseconds(70));
+  EXPECT_FALSE(readings_with("").contains(core::kTokensPerEvent));
+  EXPECT_FALSE(read(R"({"response":"a b","done":true,"eval_count":8})").readings.contains("tpot"));
 }
 
 TEST(Completion, PingsAndAServersOwnLastWordAreNoFault) {

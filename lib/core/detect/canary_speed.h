@@ -1,9 +1,15 @@
-// CanarySpeed: how fast the nodes of one service answer one observer's canaries, against their own
-// past. It needs no load balancer, so it takes the load from the engine's gauges. Pure.
+// CanarySpeed: the judge of slowness in one observer's canaries at the nodes of one service, each
+// against its own baseline. It needs no load balancer, and takes the load from the gauges. Pure.
 //
-// A node crawls if it has become far slower and most peers have not. That needs peers, and changes
-// its verdict. The time of a token needs none: it leads to a warning and to one restart
-// (SlowSpell). A node that has always been far slower than its peers only gets a warning.
+//   what is slower     times  needs                                        leads to
+//   its tokens         3      three canaries over 30 s, beyond their load  a warning
+//   its steps too      5      2 minutes, two canaries that ran alone       a request for a restart
+//   the whole canary   10     peers that are not, since it may be a queue  Outcome::Crawls
+//
+// A long prompt or a full batch slows a canary down as a fault does. So any canary can end a spell,
+// but only one that ran alone confirms it, and only if the host shows no other cause.
+// repair/slow_restart.h decides on the restart. A node that has always been far slower than its
+// peers only gets a warning.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +17,10 @@
 #include <optional>
 #include <string>
 
+#include "base/bytes.h"
 #include "core/detect/requests/finding.h"
 #include "core/detect/requests/usual.h"
-#include "core/detect/speed/slow_spell.h"
+#include "core/detect/speed/draft_yield.h"
 #include "core/detect/speed/stuck_state.h"
 #include "core/model/sample.h"
 
@@ -28,12 +35,9 @@ struct SpeedCheck {
 
 class CanarySpeed {
  public:
-  /// A canary crawls at kCrawlsAt times its usual time, but not below kCrawlsFrom.
-  static constexpr double kCrawlsAt = 10;
+  /// A canary crawls at kCrawlsAt times its usual time, but not below this one. It goes on crawling
+  /// until it is quicker than kSlowAt times.
   static constexpr Duration kCrawlsFrom = std::chrono::milliseconds(500);
-  /// A node is slow at this multiple. One that crawls goes on crawling until it is quicker than
-  /// that.
-  static constexpr double kSlowAt = SlowSpell::kWarnsAt;
   /// Bounds the nodes that one member warns of, and those whose restart it asks for.
   static constexpr std::size_t kReportsMax = 16;
 
@@ -64,6 +68,38 @@ class CanarySpeed {
   }
 
  private:
+  /// The tokens of one canary against the baseline.
+  struct Timed {
+    std::uint64_t model = 0;
+    NodeConditions::Span span;  // from its request to its last timed token
+    std::optional<double> load;
+    Duration step{0};  // zero: it had no stream
+    /// Multiples of the usual time for a step: at an idle node, at its load, and while it ran
+    /// alone. The last is 0 if it is not known to have.
+    double times = 1, at_load = 1, alone = 0;
+    double yield = 1;  // makes them multiples for a token (DraftYield)
+
+    [[nodiscard]] bool is_slow(double steps) const { return steps * yield >= kSlowAt; }
+    /// Lost drafts are no reason for a restart, since they may depend on the canary's text.
+    [[nodiscard]] bool is_severe(double steps) const {
+      return steps * std::min(yield, 1.0) >= kSlowRestartsAt;
+    }
+  };
+  /// What slow canaries have shown since the node was last quick.
+  struct Spell {
+    std::uint64_t model = 0;
+    std::uint32_t score = 0;  // rises with each slow canary, and halves with each quick one
+    bool warns = false;
+    bool was_alone = false;  // a slow canary ran alone
+    double load_at_warning = 0;
+    Time began;
+    Time severe_since = kNever;
+    std::uint32_t confirmations = 0;  // severe canaries that ran alone, with no cause on the host
+    Time confirmed_at;
+    std::optional<Timed> unchecked;  // a slow canary that the host's readings do not yet cover
+    Time checked_at;
+    HostCause cause = HostCause::Unseen;
+  };
   struct Node {
     std::uint64_t version = 0;
     UsualSpeed usual{1};
@@ -75,20 +111,27 @@ class CanarySpeed {
     std::uint32_t passed = 0;
     double fastest = 0;  // seconds
     Time host_cause_until;
-    SlowSpell spell;
+    DraftYield drafts;
+    Timed newest;
+    Spell spell;
     StuckState stuck;
     std::uint64_t life = 0;        // HostReport::life
     std::optional<Time> timed_at;  // of the newest canary that could show slowness
-    Duration token_time{0};        // of the newest that was timed
 
+    /// Of a spell, only the warning outlives the daemon. The level is the file's format.
     template <typename Archive>
     friend void fields(Archive& ar, Node& v) {
-      ar(v.version, v.usual, v.work, v.passed, v.fastest, v.spell, v.timed_at);
+      ar(v.version, v.usual, v.work, v.passed, v.fastest, v.spell.model, v.spell.score,
+         v.spell.warns, v.spell.was_alone, v.spell.load_at_warning, v.timed_at);
+      since(ar, 2, v.drafts);
     }
   };
 
   [[nodiscard]] Peers<Node> peers_of(const std::string& node) const;
   static void time_tokens(Node& node, Sample sample, const NodeConditions& conditions);
+  static void follow_spell(Node& node, const Timed& canary, bool late);
+  static void check_host(Spell& spell, const NodeConditions& conditions, Time now);
+  [[nodiscard]] static bool needs_restart(const Spell& spell);
   [[nodiscard]] bool are_all_slow() const;
   [[nodiscard]] std::string warning_of(const std::string& name, const Node& node) const;
 

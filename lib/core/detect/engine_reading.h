@@ -32,6 +32,9 @@ inline constexpr const char* kGpuHot = "gpu_hot";
 /// Of the probes `process` and `director`: for how long work has waited in vain. The fault that
 /// they report began that much earlier.
 inline constexpr const char* kWaited = "waited";
+/// Of a canary: the tokens in each event of its stream but the first. It is missing if the node
+/// does not report its count of tokens.
+inline constexpr const char* kTokensPerEvent = "tokens_per_event";
 
 /// Nothing: there is no reading of that name and type.
 template <typename Type>
@@ -39,6 +42,15 @@ std::optional<Type> reading_in(const Values& readings, const char* name) {
   const auto reading = readings.find(name);
   const Type* value = reading == readings.end() ? nullptr : std::get_if<Type>(&reading->second);
   return value == nullptr ? std::nullopt : std::optional(*value);
+}
+
+/// The mean time between two events of a canary's stream. That is a step of the engine, which may
+/// write several tokens. Returns nullopt if there were not two events.
+inline std::optional<Duration> step_time_in(const Values& readings) {
+  const std::optional<Duration> token = reading_in<Duration>(readings, "tpot");
+  if (!token) return std::nullopt;
+  const double tokens = reading_in<double>(readings, kTokensPerEvent).value_or(1);
+  return std::chrono::duration_cast<Duration>(*token * tokens);
 }
 
 }  // namespace fettle::core

@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "core/detect/engine_reading.h"
-#include "core/detect/speed/slow_spell.h"
+#include "core/detect/requests/usual.h"
 
 namespace fettle::core {
 
@@ -52,53 +51,14 @@ void ResponseWatch::ended(const EndedRequest& request, Time at) {
   if (!request.looks_wrong) wrong_in_a_row_ = 0;
   served_model_ = request.model;
   served_began_ = at - request.took;
-  // A response that is no stream includes the time of its prompt, which a few tokens do not
-  // outweigh.
-  constexpr std::uint64_t kTokensMin = 8;
-  constexpr Duration kStreamMin = std::chrono::milliseconds(20);
-  const Duration took = request.streamed ? request.took - request.first_token : request.took;
-  if (request.streamed ? took < kStreamMin || request.bytes == 0 : request.tokens < kTokensMin)
-    return;
-  timed({.of = {request.streamed ? Work::StreamedResponse : Work::Response,
-                request.kind ^ request.model},
-         .began = at - took,
-         .took = took,
-         .amount = double(request.streamed ? request.bytes : request.tokens)});
 }
 
-void ResponseWatch::timed(const Timing& timing) {
-  constexpr Duration kSlowFor = std::chrono::seconds(3);
-  const Time at = timing.began + timing.took;
-  const double took = seconds_in(timing.took);
-  const std::optional<double> usual = usual_.expected(timing, 0);
-  if (!usual && slow_.count > 0) return;  // the first timing of a kind must not be a slow one
-  const double times = took / std::max(usual.value_or(took), kJitterSeconds);
-  if (times < SlowSpell::kWarnsAt) usual_.learn(timing, 0);
+void ResponseWatch::writes_slower(double times, Time at) {
+  constexpr double kMoreEvidence = 1.5;
   forget_old_doubts(at);
-  const auto doubted = doubts_.slowdown.find(timing.of);
-  const double step = canary_slows_ ? 1.25 : 2;
-  if (times < (doubted == doubts_.slowdown.end() ? SlowSpell::kWarnsAt : step * doubted->second)) {
-    slow_ = {};
-    return;
-  }
-  slow_.took += timing.took;
-  if (++slow_.count < 2 || slow_.took < kSlowFor) return;
-  if (doubts_.slowdown.size() == UsualSpeed::kEntriesMax) doubts_.slowdown.clear();
-  doubts_.slowdown[timing.of] = times;
-  slow_ = {};
+  if (times < std::max(kSlowAt, kMoreEvidence * doubts_.slowdown)) return;
+  doubts_.slowdown = times;
   doubt(served_model_, at);
-}
-
-void ResponseWatch::canary_passed(const Sample& canary) {
-  const auto token = reading_in<Duration>(canary.readings, "tpot");
-  if (!token) return;
-  constexpr Duration kTokenMin = std::chrono::milliseconds(2);
-  const Timing step{.of = {Work::CanaryTokens, timing_of(canary).of.id},
-                    .began = canary.at,
-                    .took = std::max(*token, kTokenMin)};
-  const std::optional<double> usual = usual_.expected(step, 0);
-  canary_slows_ = usual && seconds_in(step.took) >= 2 * *usual;
-  if (!canary_slows_) usual_.learn(step, 0);
 }
 
 void ResponseWatch::doubt(std::uint64_t model, Time at) {

@@ -1,7 +1,7 @@
-// ResponseWatch: reads users' responses at one node for the faults that a canary would find, which
-// are slow tokens and text in a loop. A healthy engine shows both at times, as in a deep context
-// or in a table. So a doubt only calls for a canary, and within kRemembersFor the next doubt needs
-// twice the evidence. Text of an unusual kind calls for a comparison too. Pure; it has no clock.
+// ResponseWatch: when users' responses at one node call for a canary: for text in a loop, and for
+// tokens that SlownessTest finds slow. A healthy engine shows both at times, as in a table or in a
+// deep context. So within kRemembersFor the next doubt needs more evidence. Text of an unusual kind
+// calls for a comparison too. Pure; it has no clock.
 #pragma once
 
 #include <map>
@@ -11,7 +11,6 @@
 #include "core/detect/ended_request.h"
 #include "core/detect/footprint/usual_text.h"
 #include "core/detect/requests/users_say.h"
-#include "core/detect/requests/usual.h"
 
 namespace fettle::core {
 
@@ -24,29 +23,21 @@ class ResponseWatch {
   /// `running`: the load balancer's count at the node. `list`: those of them that it has listed.
   void polled(std::uint64_t running, std::span<const RequestLook* const> list, Time at);
   void ended(const EndedRequest& request, Time at);
-  /// How fast the running streams have written.
-  void timed(const Timing& timing);
+  /// Takes SlownessTest::writes_slower() after each timing.
+  void writes_slower(double times, Time at);
   /// The node has a new process, so earlier doubts may have been right.
   void restarted() {
     doubts_ = {};
     texts_.clear();
   }
-  /// A canary has passed. If it was slower too, the node may be on its way down, so the next doubt
-  /// needs little more.
-  void canary_passed(const Sample& canary);
 
   /// Without the fields that other parts of the judge know.
   [[nodiscard]] const UserActivity& activity() const { return activity_; }
 
  private:
-  /// Slow timings in a row.
-  struct Streak {
-    std::uint32_t count = 0;
-    Duration took{0};
-  };
   /// What has led to a doubt lately.
   struct Doubts {
-    std::map<Work, double> slowdown;  // at most UsualSpeed::kEntriesMax
+    double slowdown = 0;
     std::uint32_t wrong_in_a_row = 0;
   };
 
@@ -57,15 +48,12 @@ class ResponseWatch {
   void forget_old_doubts(Time at);
 
   UserActivity activity_;
-  UsualSpeed usual_{1};
-  Streak slow_;
   Doubts doubts_;
   std::uint32_t wrong_in_a_row_ = 0;
   Time wrong_counted_at_;
   std::uint64_t served_model_ = 0;
   Time served_began_;
   std::map<std::uint64_t, UsualText> texts_;  // by model
-  bool canary_slows_ = false;
 };
 
 }  // namespace fettle::core

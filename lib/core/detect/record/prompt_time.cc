@@ -15,7 +15,7 @@ void PromptTime::canary(const Sample& sample) {
   if (sample.cached || sample.untimed) return;
   // A canary without a stream gives only the upper bound.
   const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
-  const Duration step = reading_in<Duration>(sample.readings, "tpot").value_or(first);
+  const Duration step = step_time_in(sample.readings).value_or(first);
   const std::pair took(seconds_in(first), seconds_in(first - step) - kJitterSeconds);
   auto& quickest = canaries_.try_emplace(timing_of(sample).of.id, took).first->second;
   quickest = std::min(quickest, took);

@@ -19,7 +19,7 @@ void StepLimit::canary(const Sample& sample) {
   if (!step_.model || sample.cached) return;
   speed_.prompts.canary(sample);
   const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
-  const Duration next = reading_in<Duration>(sample.readings, "tpot").value_or(first);
+  const Duration next = step_time_in(sample.readings).value_or(first);
   // Tokens that follow each other sooner may have come through a buffer.
   constexpr Duration kTokenMin = std::chrono::milliseconds(5);
   speed_.canaries.push_back({first, next < kTokenMin ? first : next});

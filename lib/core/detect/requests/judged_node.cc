@@ -35,7 +35,7 @@ std::optional<Measurement> measurement_behind(const NodeFindings& found, Outcome
   if (outcome != Outcome::Slow && outcome != Outcome::Crawls) return std::nullopt;
   const bool crawls = outcome == Outcome::Crawls;
   return Measurement{Measurement::Of::Slowdown, found.slowness.times, 1,
-                     crawls ? 2 * kDivertsAtTimes : found.setting.outlier.latency,
+                     crawls ? kCrawlsAt : found.setting.outlier.latency,
                      crawls ? "" : "outlier.latency"};
 }
 
@@ -89,10 +89,7 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
   const bool listed = look.counts_running && (look.requests || seen->running == 0);
   if (listed) {
     requests().served.listed(list);
-    for (const Timing& timing : progress().listed(list, setting.logged, at)) {
-      time(timing, setting);
-      if (setting.rescues) responses_.timed(timing);
-    }
+    for (const Timing& timing : progress().listed(list, setting.logged, at)) time(timing, setting);
     slowness_.reads_prompts(progress().prompt_time(progress().unread_bytes(at)), at);
   }
   // A list leaves out requests that are no inference, such as a monitor's.
@@ -102,7 +99,11 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
 }
 
 bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
-  return slowness_.timed(timing, of_peers(&JudgedNode::slowness_), setting.outlier.latency);
+  const bool slow =
+      slowness_.timed(timing, of_peers(&JudgedNode::slowness_), setting.outlier.latency);
+  if (setting.rescues && timing.waited < timing.took)
+    responses_.writes_slower(slowness_.writes_slower(), timing.began + timing.took);
+  return slow;
 }
 
 /// A canary whose stream stalled names no model. It is compared with those that passed, unless a
@@ -187,7 +188,6 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   if (counted == Outcome::Pass && port_closed_.erase(sample.probe) > 0) begin_life(at);
   if (!sample.canary) return newly_fails;
   canaries_.take(sample, counted);
-  if (sample.outcome == Outcome::Pass) responses_.canary_passed(sample);
   if (!sample.untimed && (sample.outcome == Outcome::Pass || counted == Outcome::Crawls))
     time_canary(sample, setting);
   const bool fails = canaries_.worst(at)->says > CanaryRecord::Says::Passes;
@@ -421,7 +421,7 @@ UsersSay JudgedNode::say(Time now) const {
   }
   if (slowness.shows(TestFinding::Proof) &&
       is_recent(std::max(slowness.slow_until, slowness.quick_until))) {
-    return slowness.times >= 2 * kDivertsAtTimes
+    return slowness.times >= kCrawlsAt
                ? as(Outcome::Crawls, "requests take ten times as long as usual")
                : as(Outcome::Slow, "requests take far longer than usual");
   }

@@ -20,7 +20,7 @@
 
 namespace fettle::core {
 
-/// A node is diverted for slowness at so many times its usual time, and crawls at twice that.
+/// A node is diverted for slowness at so many times its usual time.
 inline constexpr double kDivertsAtTimes = 5;
 /// No fewer failures change a verdict.
 inline constexpr std::size_t kVerdictFailures = 4;

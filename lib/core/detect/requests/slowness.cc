@@ -63,6 +63,8 @@ bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
     took_ = (took_ * fades) + took;
     expected_ = (expected_ * fades) + own;
     unloaded_ = (unloaded_ * fades) + unloaded;
+    const double wrote = seconds_in(timing.took - timing.waited);
+    if (wrote > 0) writing_ = {wrote / unloaded, writing_.front()};
   }
   newest_ = timing.began + timing.took;
   newest_slow_ = excess > 0;
@@ -75,6 +77,10 @@ bool SlownessTest::timed(const Timing& timing, const Peers<SlownessTest>& peers,
   longest_.add(spell_->limit.value_or(spell_->seconds), newest_);
   spell_.reset();
   return false;
+}
+
+double SlownessTest::writes_slower() const {
+  return took_ - unloaded_ >= seconds_in(kLimitMin) ? std::ranges::min(writing_) : 1;
 }
 
 SlownessFinding SlownessTest::find(const Peers<SlownessTest>& peers, double responses,

@@ -1,13 +1,14 @@
-// The test for slowness: has a node's work taken far longer than it used to at such a load, and for
-// far longer than such spells usually last? What most peers have lost in speed, by load or
-// not, does not count.
-// Pure.
+// The judge of slowness in users' requests: has a node's work taken far longer than it used to at
+// such a load, and for far longer than such spells usually last? What most peers have lost in
+// speed, by load or not, does not count. Pure.
 //
 // A timing is slow at `outlier.latency` times the expected time. A spell begins with a slow timing,
 // and ends once quick ones have made up for it. Reading a long prompt is such a spell, so their
 // lengths are learned like pauses (silence.h), with the same chance of a false suspicion.
+// A canary needs less evidence than a diversion, so writes_slower() excuses no load.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -42,6 +43,9 @@ class SlownessTest {
   void reads_prompts(double seconds, Time at) { prompts_.add(seconds, at); }
   /// True: it was slow. `slow_factor`: `outlier.latency`.
   bool timed(const Timing& timing, const Peers<SlownessTest>& peers, double slow_factor);
+  /// How many times slower than at its lowest load it wrote the tokens of both its newest timings.
+  /// It is 1 while users have lost less than kLimitMin by that.
+  [[nodiscard]] double writes_slower() const;
   void forget_spell() { spell_.reset(); }
   /// `responses`: of the node and its peers so far.
   SlownessFinding find(const Peers<SlownessTest>& peers, double responses, double slow_factor,
@@ -68,6 +72,7 @@ class SlownessTest {
   double streamed_ = 0;                            // seconds, outside spells
   std::deque<std::pair<Time, double>> loads_;      // each change
   double took_ = 0, expected_ = 0, unloaded_ = 0;  // fading sums of the newest timings
+  std::array<double, 2> writing_{1, 1};            // for writes_slower(), the newest first
   std::optional<Spell> spell_;
   Longest longest_;
   Longest prompts_;

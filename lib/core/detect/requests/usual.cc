@@ -21,10 +21,19 @@ auto of_kind(const auto& entries, const Work& kind) {
 }  // namespace
 
 Timing timing_of(const EndedRequest& request, Time ended) {
-  return {.of = {request.streamed ? Work::StreamedResponse : Work::Response, request.kind,
-                 std::bit_width(request.bytes) / 2},
-          .began = ended - request.took,
-          .took = request.took};
+  Timing timing{.of = {request.streamed ? Work::StreamedResponse : Work::Response,
+                       request.kind ^ request.model, std::bit_width(request.bytes) / 2},
+                .began = ended - request.took,
+                .took = request.took,
+                .waited = request.took};
+  if (request.streamed && request.first_token > Duration{0}) timing.waited = request.first_token;
+  if (request.streamed || request.tokens == 0) return timing;
+  timing.of = {Work::CountedResponse, timing.of.id, std::bit_width(request.tokens) / 2};
+  timing.amount = double(request.tokens);
+  // Fewer tokens do not outweigh the time of the prompt.
+  constexpr std::uint64_t kTokensMin = 8;
+  if (request.tokens >= kTokensMin) timing.waited = {};
+  return timing;
 }
 
 Timing timing_of(const Sample& canary) {
@@ -34,7 +43,8 @@ Timing timing_of(const Sample& canary) {
   return {.of = {Work::Canary, stable_hash(asked)},
           .began = canary.at,
           .took = canary.latency,
-          .complete = canary.outcome == Outcome::Pass};
+          .complete = canary.outcome == Outcome::Pass,
+          .waited = canary.latency};
 }
 
 void Longest::add(double seconds, Time now) {
@@ -72,7 +82,7 @@ void UsualSpeed::learn(const Timing& timing, double load) {
   const double mean = entry.seconds / entry.amount;
   // An observer that was held up reads several tokens at once, so one such timing is no best.
   constexpr double kFirstTokenTimings = 3;
-  const double first = timing.of.what == Work::CanaryTokens ? kFirstTokenTimings : needed_;
+  const double first = timing.of.what == Work::CanarySteps ? kFirstTokenTimings : needed_;
   const bool follows = entry.count <= first;
   entry.best =
       follows ? mean : std::min(mean, entry.best * std::exp2(age / seconds_in(kMayDoubleIn)));

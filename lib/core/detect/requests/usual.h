@@ -18,6 +18,8 @@ inline double seconds_in(Duration length) { return std::chrono::duration<double>
 inline Duration in_duration(double seconds) { return Duration(std::int64_t(seconds * 1e9)); }
 /// What any response may take, in seconds.
 inline constexpr double kJitterSeconds = 0.05;
+/// A node is slow at this multiple of its usual time, and crawls at the second.
+inline constexpr double kSlowAt = 3, kCrawlsAt = 10;
 
 /// The longest of recent times, in seconds. An old one fades.
 class Longest {
@@ -34,13 +36,20 @@ class Longest {
 
 /// A kind of work. Only timings of one kind are compared.
 struct Work {
-  enum What : std::uint8_t { Response, StreamedResponse, Streams, Canary, CanaryTokens };
+  enum What : std::uint8_t {
+    Response,
+    StreamedResponse,
+    Streams,
+    Canary,
+    CanarySteps,
+    CountedResponse  // no stream, and its tokens are known
+  };
   What what = Response;
-  std::uint64_t id = 0;  // a path, or a probe and its model
+  std::uint64_t id = 0;  // a path or a probe, and its model
   int size = 0;          // of a response, within a factor of four
   friend auto operator<=>(const Work&, const Work&) = default;
 };
-constexpr Work::What enum_last(Work::What /*any*/) { return Work::CanaryTokens; }
+constexpr Work::What enum_last(Work::What /*any*/) { return Work::CountedResponse; }
 template <typename Archive>
 void fields(Archive& ar, Work& v) {
   ar(v.what, v.id, v.size);
@@ -51,8 +60,9 @@ struct Timing {
   Work of;
   Time began;
   Duration took{0};
-  double amount = 1;     // for Streams, the bytes that each has written
+  double amount = 1;     // the bytes that each of Streams has written; CountedResponse's tokens
   bool complete = true;  // else it would have taken longer
+  Duration waited{0};    // of `took`: what may have passed before its first token
 };
 Timing timing_of(const EndedRequest& request, Time ended);
 Timing timing_of(const Sample& canary);

@@ -5,6 +5,7 @@
 #include "core/detect/footprint/bypass_watch.h"
 #include "core/detect/footprint/inference_policy.h"
 #include "core/detect/footprint/response_watch.h"
+#include "core/detect/requests/slowness.h"
 
 namespace fettle::core {
 namespace {
@@ -222,20 +223,27 @@ class UsersResponses : public ::testing::Test {
     int doubts = 0;
     for (; responses > 0; --responses) {
       now = now + took;
-      watch.ended({.ending = Ending::Whole,
-                   .speaks = true,
-                   .took = took,
-                   .is_attempt = true,
-                   .model = 1,
-                   .looks_wrong = looks_wrong,
-                   .tokens = 100},
-                  now);
+      const EndedRequest request{.ending = Ending::Whole,
+                                 .speaks = true,
+                                 .took = took,
+                                 .streamed = first_token > 0s,
+                                 .is_attempt = true,
+                                 .first_token = first_token,
+                                 .model = model,
+                                 .looks_wrong = looks_wrong,
+                                 .tokens = tokens};
+      watch.ended(request, now);
+      slowness.timed(timing_of(request, now), {}, 3);
+      watch.writes_slower(slowness.writes_slower(), now);
       doubts += watch.activity().doubted_at == now ? 1 : 0;
     }
     return doubts;
   }
 
   ResponseWatch watch;
+  SlownessTest slowness;
+  Duration first_token{0};
+  std::uint64_t model = 1, tokens = 100;
   Time now = Time{} + 2h;
 };
 
@@ -255,27 +263,30 @@ TEST_F(UsersResponses, ShowTheLoadOptionsOfTheNewestRequestUnlessItFailed) {
   EXPECT_TRUE(known.empty());
 }
 
-TEST_F(UsersResponses, SlownessIsDoubtedOnceAndAgainIfItDoubles) {
+TEST_F(UsersResponses, SlownessIsDoubtedOnceAndAgainIfItGrowsByHalf) {
   EXPECT_EQ(doubts_in(5, 1s), 0);
   EXPECT_EQ(doubts_in(1, 20s), 0);  // a long prompt
   EXPECT_EQ(doubts_in(1, 1s), 0);
   EXPECT_EQ(doubts_in(100, 4s), 1);
+  EXPECT_EQ(doubts_in(5, 5s), 0) << "a deep context";
   EXPECT_EQ(doubts_in(2, 10s), 1);
   watch.restarted();
   EXPECT_EQ(doubts_in(2, 10s), 1);
 }
 
-TEST_F(UsersResponses, ADeclineIsDoubtedAgainSoonIfTheCanaryShowsItToo) {
-  const auto canary = [&](Duration token) {
-    watch.canary_passed({.at = now, .readings = {{"tpot", token}}});
-  };
-  canary(20ms);
+TEST_F(UsersResponses, MoreTokensAnotherModelOrALateFirstTokenAreNoSlowness) {
+  tokens = 32;
   doubts_in(5, 1s);
-  EXPECT_EQ(doubts_in(5, 3100ms), 1);
-  canary(22ms);
-  EXPECT_EQ(doubts_in(5, 5s), 0) << "a deep context";
-  canary(58ms);
-  EXPECT_EQ(doubts_in(5, 5s), 1);
+  tokens = 127;
+  EXPECT_EQ(doubts_in(5, 4s), 0);
+  model = 2;
+  EXPECT_EQ(doubts_in(5, 40s), 0);
+  first_token = 100ms;
+  doubts_in(5, 1s);
+  first_token = 9s;
+  EXPECT_EQ(doubts_in(5, 10s), 0);
+  first_token = 100ms;
+  EXPECT_EQ(doubts_in(2, 10s), 1);
 }
 
 TEST(UsualText, EachComparisonNeedsTwiceTheEvidence) {

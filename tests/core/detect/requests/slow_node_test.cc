@@ -1,6 +1,9 @@
 // An only node against its own baseline: when its host warns, and when it asks for a restart.
 #include <gtest/gtest.h>
 
+#include <functional>
+
+#include "base/rng.h"
 #include "core/detect/signals.h"
 
 namespace fettle::core::slow_node_test {
@@ -44,9 +47,15 @@ class SlowNode : public ::testing::Test {
       sample.latency = now - sample.at;
       (sample.outcome == Outcome::Timeout ? sample.partial : sample.readings) = Values{
           {"ttft", queue + token}, {"tpot", token}, {"tokens", double{kTokens}}, {"model", model}};
+      if (const double tokens = drafts(); tokens > 0) {
+        sample.readings["tpot"] = in_duration(seconds_in(token) / tokens);
+        sample.readings["tokens"] = 1 + (tokens * (kTokens - 1));
+        sample.readings[kTokensPerEvent] = tokens;
+      }
       see(kCanary, sample);
       for (int i = 0; i < 10; ++i) pass(1s, 0);
       ever_asked = ever_asked || asks();
+      ever_warned = ever_warned || !warning().empty();
     }
   }
   [[nodiscard]] bool asks() const { return signals.warnings().contains(slow_restart_key("a")); }
@@ -61,6 +70,7 @@ class SlowNode : public ::testing::Test {
   Signals signals;
   Time now = Time{} + 1h;
   double slower = 1;
+  std::function<double()> drafts = [] { return 0.0; };  // tokens in a step; 0: not reported
   double users = 0;
   int user_comes_at = 0;  // a token of each canary
   Duration queue{0};
@@ -71,6 +81,7 @@ class SlowNode : public ::testing::Test {
   bool has_gauges = true;
   bool has_gateway = false;
   bool ever_asked = false;
+  bool ever_warned = false;
 };
 
 TEST_F(SlowNode, ThreeTimesWarnsAndFiveTimesRestarts) {
@@ -116,6 +127,85 @@ TEST_F(SlowNode, ItsBaselineAndItsWarningOutliveTheDaemon) {
   signals.watch({{.service = "chat", .node = "a"}});
   EXPECT_NE(warning(), "");
   expect_restart_after_two_minutes();
+}
+
+TEST_F(SlowNode, LostDraftsWarnAlsoAfterARestartOfTheDaemonAndRestartNothing) {
+  drafts = [] { return 7.0; };
+  live(1min);
+  drafts = [] { return 1.0; };
+  live(1min);
+  EXPECT_FALSE(ever_warned);
+  live(1min);
+  EXPECT_NE(warning(), "");
+  const std::string saved = encode(signals.speeds().at("chat"));
+  signals = Signals();
+  signals.speeds()["chat"].restore(*decode<CanarySpeed>(saved), now);
+  signals.watch({{.service = "chat", .node = "a"}});
+  live(1h);
+  EXPECT_NE(warning(), "");
+  EXPECT_FALSE(ever_asked);
+  drafts = [] { return 7.0; };
+  live(30s);
+  EXPECT_EQ(warning(), "");
+}
+
+TEST_F(SlowNode, DraftsThatAreAcceptedNowAndThenAreNoSlowness) {
+  for (const std::uint64_t percent : {20U, 50U, 80U, 95U}) {
+    model = std::to_string(percent);
+    Rng rng(1);
+    int lucky = 3;
+    drafts = [&] { return lucky-- > 0 || rng.between(1, 100) <= percent ? 7.0 : 1.0; };
+    live(1h);
+  }
+  EXPECT_FALSE(ever_warned);
+}
+
+TEST_F(SlowNode, RarerEventsWithMoreTokensAreNoSlowness) {
+  drafts = [] { return 1.0; };
+  live(1min);
+  drafts = [] { return 8.0; };
+  slower = 8;
+  live(1h);
+  EXPECT_FALSE(ever_warned || ever_asked);
+  slower = 80;
+  expect_restart_after_two_minutes();
+}
+
+TEST_F(SlowNode, ABaselineOfTheFirstFormatGoesOnAtAnEngineWithDrafts) {
+  const std::string saved = encode(signals.speeds().at("chat"), 1);
+  signals = Signals();
+  signals.speeds()["chat"].restore(*decode<CanarySpeed>(saved, 1), now);
+  signals.watch({{.service = "chat", .node = "a"}});
+  drafts = [] { return 4.0; };
+  slower = 10;
+  expect_restart_after_two_minutes();
+  slower = 1;
+  live(30s);
+  EXPECT_EQ(warning(), "");
+}
+
+TEST_F(SlowNode, CanariesBesideUsersDoNotRefuteThoseThatRanAlone) {
+  slower = 3.5;
+  for (int i = 0; i < 3; ++i) {
+    users = 0;
+    live(1s);
+    users = 1;
+    live(20s);
+  }
+  EXPECT_NE(warning(), "");
+}
+
+TEST_F(SlowNode, ALateCanaryWithQuickTokensEndsASpellOnlyIfItLasts) {
+  for (int i = 0; i < 4; ++i) {
+    slower = 10, queue = 0s;
+    live(20s);
+    slower = 1, queue = 3s;
+    live(1s);
+  }
+  EXPECT_TRUE(asks());
+  live(2min);
+  EXPECT_FALSE(asks());
+  EXPECT_EQ(warning(), "");
 }
 
 TEST_F(SlowNode, ACanaryThatTimesOutOrIsAloneOnlyAtFirstConfirmsIt) {
