@@ -119,7 +119,8 @@ gateway::Suspicions ServiceList::suspicions(const core::Suspicions& judged, bool
                             .full = judged.full,
                             .batching = judged.batching,
                             .preparing = judged.preparing,
-                            .recovering = watch.recovering || may_return};
+                            .recovering = watch.recovering || may_return,
+                            .dropped = judged.dropped};
   for (const auto& [name, node] : watch.nodes) {
     if (node.hangs) order.dead.push_back(servers.at(name));
   }

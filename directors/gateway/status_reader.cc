@@ -72,7 +72,8 @@ core::RequestsLook look_of_attempts(const std::vector<gateway::RunningAttempt>& 
                             .request = attempt.request.value_or(""),
                             .client = printable(attempt.client.value_or("")),
                             .target = attempt.target.value_or(0),
-                            .load_options = attempt.load_options.value_or("")});
+                            .load_options = attempt.load_options.value_or(""),
+                            .stateful = attempt.stateful});
   }
   return look;
 }

@@ -83,6 +83,7 @@ void each(Is<Suspicions> auto& v, auto&& f) {
   f("recovering", v.recovering), f("repair_takes_us", v.repair_takes), f("loaded", v.loaded);
   f("avoided", v.avoided), f("spare", v.spare), f("preparing", v.preparing);
   f("starting", v.starting), f("stopped", v.stopped), f("starts_in_us", v.starts_in);
+  f("dropped", v.dropped);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<EndRequest> auto& v, auto&& f) { f("id", v.id); }
@@ -127,7 +128,7 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("first_token_us", v.first_token), f("client_paced", v.client_paced);
   f("due", v.due), f("model", v.model), f("prepares", v.prepares);
   f("looks_wrong", v.looks_wrong), f("request", v.request), f("client", v.client);
-  f("target", v.target), f("load_options", v.load_options);
+  f("target", v.target), f("load_options", v.load_options), f("stateful", v.stateful);
 }
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);

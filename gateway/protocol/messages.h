@@ -155,6 +155,9 @@ struct Suspicions {
   // While there is no leader to change the traffic:
   std::vector<std::string> avoided;  // they fail their probes, and come last
   std::vector<std::string> spare;    // if out of traffic, they serve while no other one can
+  /// Each is a RunningAttempt::id. Its server has taken it, and works neither on it nor on anything
+  /// ahead of it. Its request is sent again if that is safe, once.
+  std::vector<std::uint64_t> dropped;
 };
 
 /// Closes the attempts at a server. Their requests move, or wait for a server, or fail.
@@ -254,6 +257,7 @@ struct RunningAttempt {
   /// A hash of its method and path, unless that is an API for text.
   std::optional<std::uint64_t> target;
   std::optional<std::string> load_options;  // RequestFacts::load_options
+  bool stateful = false;                    // RequestFacts::stateful
 };
 
 struct ServiceStatus {

@@ -68,6 +68,7 @@ class Attempt final : public ServerEvents {
   bool needs_preparing = false;  // as RequestFacts has it
   bool is_opaque = false;        // its response passes unread, even if it has events
   bool sent = false;
+  bool is_dropped = false;             // it is among Suspicions::dropped
   bool reused = false;                 // its connection has carried another request
   bool paused = false;                 // its response is not read, so that a second attempt can win
   std::shared_ptr<const Fault> fault;  // of its server, if that counts against the request

@@ -238,9 +238,10 @@ void Exchange::watch_silence(Time now) {
   Attempt& first = *race_.attempts().front();
   const bool may_pause = stream_.is_behind() || uploading_;
   const Race::Pace pace = may_pause ? Race::Pace::Normal : race_.pace(now);
-  if (pace == Race::Pace::Normal) {
+  if (pace == Race::Pace::Dropped) return give_up(first, Cause::Dropped);
+  if (pace == Race::Pace::Normal || pace == Race::Pace::Queued) {
     state_ = State::Running;
-    const Choice choice = may_pause ? Choice{} : race_.shorter_queue(now);
+    const Choice choice = pace == Race::Pace::Queued ? race_.shorter_queue(now) : Choice{};
     if (choice.server) give_up(first, Cause::Queued);
     if (state_ == State::Waiting) start(choice);
     return;
@@ -333,6 +334,7 @@ void Exchange::list_attempts(std::vector<RunningAttempt>& into, Time now) const 
     const bool is_event_stream = request_.route.is_own_api && attempt->has_events;
     into.back().client_paced =
         has_ended || stream_.is_behind() || attempt->paused || upload_is_slow || is_event_stream;
+    into.back().stateful = request_.facts.stateful;
     if (request_.route.api == Api::Other)
       into.back().target = stable_hash(origin_.method + " " + origin_.path);
     if (now - began_ < core::kUnservedAfter) continue;

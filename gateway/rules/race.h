@@ -31,14 +31,22 @@ class Race {
     // Its server has failed it.
     Unreached,
     Full,
-    Broken,  // the connection, or a response at a server that fettled suspects
+    Broken,   // the connection, or a response at a server that fettled suspects
+    Dropped,  // it has taken the request, and will never begin it
     Death,
     Retried,   // the same as Error, but one peer gets a try
     Nonsense,  // a peer has refuted its run of equal tokens
     Error      // the server lives and is not suspected, so the error is its answer
   };
 
-  enum class Pace : std::uint8_t { Normal, Slow, Stalled };
+  /// What the timer of its attempts finds, and what follows from that.
+  enum class Pace : std::uint8_t {
+    Normal,
+    Queued,   // behind a silent request: it moves if a peer has a free slot
+    Dropped,  // by its server: it is sent again, also to the same one
+    Slow,     // its server is slow or vacates: a second attempt starts
+    Stalled   // the same at a stalled server; if none can, the request may be ended
+  };
 
   /// For the record of a request. docs/reference/api.md lists them.
   static std::string_view word_for(Cause cause);
@@ -86,11 +94,12 @@ class Race {
   [[nodiscard]] std::optional<Cause> cause_of_held(const Attempt& attempt, Time now);
   [[nodiscard]] std::shared_ptr<Server> next_for_state(const Attempt& attempt) const;
   [[nodiscard]] bool peer_may_have_model(const Attempt& attempt) const;
-  [[nodiscard]] Pace pace(Time now) const;
+  /// The only timer of an attempt. Whether a server stalls is for Server to say.
+  [[nodiscard]] Pace pace(Time now);
   [[nodiscard]] bool only_unlike_peers() const;
   [[nodiscard]] bool waits_in_vain(Time now) const;
   [[nodiscard]] bool would_harm(Time now) const;
-  /// A peer with a free slot, if the only attempt merely queues behind a silent request.
+  /// For Pace::Queued. It has no server if no peer has a free slot.
   Choice shorter_queue(Time now);
 
   Blame blame;
@@ -98,6 +107,7 @@ class Race {
  private:
   [[nodiscard]] Need need() const;
   [[nodiscard]] bool runs_alone() const;
+  [[nodiscard]] bool only_queues(const Attempt& attempt, Time now) const;
   [[nodiscard]] std::optional<Cause> cause_of_full(const Attempt& attempt, Time now);
   [[nodiscard]] bool may_retry_error(Time now);
   [[nodiscard]] bool peer_has_room(Time now);
@@ -120,6 +130,7 @@ class Race {
   std::optional<Time> paced_since_;
   bool tried_for_room_ = false;
   bool is_remote_ = false;
+  bool was_dropped_ = false;
 };
 
 }  // namespace fettle::gateway

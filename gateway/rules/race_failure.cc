@@ -42,6 +42,8 @@ std::string_view Race::word_for(Cause cause) {
       return "full";
     case Cause::Broken:
       return "broken";
+    case Cause::Dropped:
+      return "ignored";
     case Cause::Death:
       return "died";
     case Cause::Nonsense:
@@ -66,6 +68,7 @@ void Race::give_up(Attempt& attempt, Cause cause) {
   if (cause == Cause::Unfit) stream_.rule_out_rest();
   if (cause == Cause::NoModel) without_model_.push_back(server);
   if (cause == Cause::Yields) ++yields_;
+  if (cause == Cause::Dropped) was_dropped_ = true;
   if (cause == Cause::Yields || cause == Cause::Queued) blame.count_silence(attempt);
   if (has_run) ++ran_;
   if (has_run) waits_since_ = paced_since_ = std::nullopt;
@@ -155,16 +158,32 @@ bool Race::runs_alone() const {
   return attempts_.size() == 1 && attempts_.front()->sent && attempts_.front()->is_live();
 }
 
-Race::Pace Race::pace(Time now) const {
+/// A request is sent again after only one drop, which leaves it an attempt for a restart.
+Race::Pace Race::pace(Time now) {
   const auto is_stalled = [now](const auto& attempt) {
     return attempt->sent && attempt->is_live() && attempt->server->is_stalled() &&
            now - attempt->moved_at >= kSilentFor;
   };
-  const Server& first = *attempts_.front()->server;
+  const Attempt& oldest = *attempts_.front();
+  const Server& first = *oldest.server;
+  const bool has_nothing = runs_alone() && !oldest.has_moved();
+  const bool is_dropped =
+      has_nothing && oldest.is_dropped && now - oldest.began >= core::kDroppedAfter;
+  if (is_dropped && !was_dropped_ && !is_remote_ && !why_not_move()) return Pace::Dropped;
   const bool is_slow = runs_alone() && first.sheds_requests() &&
                        (first.vacates || service_.pool.has_room(need(), now));
   if (is_slow) return Pace::Slow;
-  return std::ranges::all_of(attempts_, is_stalled) ? Pace::Stalled : Pace::Normal;
+  if (std::ranges::all_of(attempts_, is_stalled)) return Pace::Stalled;
+  if (!has_nothing || !only_queues(oldest, now)) return Pace::Normal;
+  return !tried_.empty() || why_not_move() ? Pace::Normal : Pace::Queued;
+}
+
+/// Any other request than a stream without tools may have a slot that nobody has seen yet.
+bool Race::only_queues(const Attempt& attempt, Time now) const {
+  const Server& server = *attempt.server;
+  return request_.facts.due != TokensDue::Never && now - attempt.began >= kSilentAfter &&
+         server.is_silent(now) && server.keeps_waiting(attempt) &&
+         (server.has_shown_all_slots() || !attempt.may_be_in_prefill(now));
 }
 
 /// It needs a continuation, and each peer has another version. After why_not_move().
@@ -218,20 +237,11 @@ bool Race::would_harm(Time now) const {
   });
 }
 
-/// Any other request than a stream without tools may have a slot that nobody has seen yet.
 Choice Race::shorter_queue(Time now) {
-  if (!runs_alone()) return {};
   const Attempt& attempt = *attempts_.front();
-  const Server& server = *attempt.server;
-  const bool only_queues = request_.facts.due != TokensDue::Never && !attempt.has_moved() &&
-                           now - attempt.began >= kSilentAfter && server.is_silent(now) &&
-                           server.keeps_waiting(attempt);
-  if (!only_queues || !tried_.empty() || why_not_move()) {
-    return {};
-  }
-  const double cache_saves = Estimate(service_.pool.servers, demand_, now).saved_at(server);
+  const double cache_saves =
+      Estimate(service_.pool.servers, demand_, now).saved_at(*attempt.server);
   if (seconds_of(now - attempt.began) < cache_saves) return {};
-  if (!server.has_shown_all_slots() && attempt.may_be_in_prefill(now)) return {};
   Need elsewhere = need();
   elsewhere.is = Need::Is::New;
   elsewhere.harmless = elsewhere.free_slot = true;

@@ -76,6 +76,12 @@ void Service::suspect(const Suspicions& suspicions) {
                      .avoided = avoided.contains(name),
                      .spare = spare.contains(name),
                      .starts = starting.contains(name)});
+      for (const std::uint64_t id : suspicions.dropped) {
+        const auto attempt = server->running.find(id);
+        if (attempt == server->running.end()) continue;
+        attempt->second->is_dropped = true;
+        watch(attempt->second->exchange());
+      }
     }
   }
   recovering_ = suspicions.recovering;

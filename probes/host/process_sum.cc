@@ -45,14 +45,19 @@ void add_other_devices(const PartProcesses::State& state, core::GpuUseSum& sum) 
 void add_awaited_reply(const io::GroupUsage& usage, const NodeProcesses& processes,
                        core::ProcessSample& sum) {
   if (!usage.activity) return;
-  for (const auto& [port, reply] : usage.activity->awaited) {
-    const auto listens = [&](const auto& part) {
+  const auto is_of_part = [&](std::uint16_t port) {
+    return std::ranges::any_of(processes.parts(), [&](const auto& part) {
       const io::GroupUsage& other = part->state().usage;
       return &other != &usage && other.activity && other.activity->ports.contains(port);
-    };
-    if (sum.asked_at >= reply.asked_at || std::ranges::any_of(processes.parts(), listens)) continue;
+    });
+  };
+  for (const auto& [port, reply] : usage.activity->awaited) {
+    if (sum.asked_at >= reply.asked_at || is_of_part(port)) continue;
     sum.asked_at = reply.asked_at;
     sum.asked_peer = reply.peer;
+  }
+  for (const auto& [port, at] : usage.activity->called_at) {
+    if (sum.called_at < at && !is_of_part(port)) sum.called_at = at;
   }
 }
 

@@ -162,6 +162,7 @@ const ENDINGS = {
   error: 'The node responded with an error',
   nonsense: 'The node wrote one token again and again, and a peer did not',
   no_model: 'The node lacks the model',
+  ignored: 'The node took the request, and never began it',
   no_stored_response: 'The node lacks the stored response',
   queued: 'It only queued there, and a peer had room',
   yielded: 'It made room for another request',

@@ -68,6 +68,7 @@ struct RequestLook {
   std::string client{};
   std::uint64_t target = 0;  // a hash of its method and path, unless that is an API for text
   std::string load_options{};  // with which it makes Ollama load the model, as JSON; empty: none
+  bool stateful = false;  // it refers to state at its server, or has a tool that the server runs
 };
 
 struct RequestsLook {

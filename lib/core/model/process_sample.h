@@ -43,6 +43,9 @@ struct ProcessSample {
   /// Nothing: there is none, or the sample has no details.
   std::optional<Time> asked_at;
   std::string asked_peer;  // that process: `10.0.0.1:443`
+  /// When they last sent on an open connection to a process outside the node, also if a header or
+  /// more has come back. Nothing: as for `asked_at`.
+  std::optional<Time> called_at;
   bool waits_for_disk = false;
   bool runnable = false;  // a thread runs, or waits for a CPU
   bool compiles = false;  // a process is a known compiler

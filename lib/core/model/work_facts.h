@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes.h"
+#include "core/model/gates.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -95,6 +97,9 @@ struct SharedWork {
   std::uint8_t waiting = 0;      // with Waits: the requests, up to kCountedMax
   Duration longest_response{0};  // the same
   FailedRequests failed;         // in a row, by that host's clock
+  /// All requests for a model or path that has served get nothing there, while other work is
+  /// served. Only the node's own host can tell whether its processes work on them.
+  bool part_waits = false;
   friend bool operator==(const SharedWork&, const SharedWork&) = default;
 };
 constexpr SharedWork::State enum_last(SharedWork::State /*any*/) {
@@ -104,6 +109,7 @@ constexpr SharedWork::State enum_last(SharedWork::State /*any*/) {
 template <typename Archive>
 void fields(Archive& archive, SharedWork& work) {
   archive(work.state, work.prepares, work.waiting, work.longest_response, work.failed);
+  since(archive, kGateAssessment, work.part_waits);
 }
 
 using SharedWorkByHost = std::map<std::string, SharedWork>;

@@ -115,6 +115,9 @@ void ActivityReader::add_traffic(const std::vector<TcpConnection>& sockets,
     } else if (!one.is_local || !activity.ports.contains(one.remote_port)) {
       activity.loaded_bytes += counted;
       seen.asked_at = note_request(one, bytes == 0 ? earlier.asked_at : std::nullopt, activity);
+      if (!one.is_open || one.sent <= 1) continue;
+      core::Time& called_at = activity.called_at[one.remote_port];
+      called_at = std::max(called_at, Loop::now() - one.since_sent);
     }
   }
 }

@@ -30,6 +30,8 @@ struct ProcessActivity {
   std::set<std::uint16_t> ports;  // at which they listen
   /// The newest for each port of a peer. Requests to one of these processes are left out.
   std::map<std::uint16_t, AwaitedReply> awaited;
+  /// The same for any open connection that has sent something, whatever has come back.
+  std::map<std::uint16_t, core::Time> called_at;
 
   // Since the previous reading, as in core::ProcessSample.
   std::uint64_t loaded_bytes = 0;

@@ -274,4 +274,42 @@ TEST(KeptAlive, ItNeedsTheKeyARepairAStreamAndNoForeignOrigin) {
   EXPECT_EQ(plain.status + foreign.status, 0);
 }
 
+/// fettled names each running attempt as dropped.
+void drop_all(Rig& gateway) {
+  Suspicions order{.service = "s"};
+  const ServiceStatus status = gateway.survey();
+  for (const RunningAttempt& attempt : *status.running) order.dropped.push_back(attempt.id);
+  gateway.order(order);
+  gateway.pass(seconds(1));
+}
+
+TEST(Dropped, ARequestGoesToTheOnlyNodeAgainButOnlyOnce) {
+  Rig gateway({"a"});
+  const Client& client = gateway.ask(chat("1"));
+  gateway.calls.back().begin_stream();
+  gateway.pass(seconds(200));
+  EXPECT_EQ(gateway.calls.size(), 1U) << "silence alone shows nothing";
+  for (int drops = 0; drops < 2; ++drops) {
+    drop_all(gateway);
+    ASSERT_EQ(gateway.calls.size(), 2U);
+    gateway.pass(seconds(130));
+  }
+  EXPECT_FALSE(gateway.calls.front().is_open());
+  finish(gateway.calls.back());
+  EXPECT_TRUE(client.is_whole());
+  EXPECT_EQ(gateway.survey().saved["moved"], 1U);
+}
+
+TEST(Dropped, ARequestStaysOpenIfItIsYoungHasBegunOrMayNotRunTwice) {
+  Rig gateway({"a"});
+  gateway.ask(R"({"model":"m","input":"q","tools":[{"type":"mcp"}]})", "/v1/responses");
+  begun(gateway);
+  gateway.pass(seconds(130));
+  gateway.ask(chat("young"));
+  drop_all(gateway);
+  EXPECT_EQ(gateway.calls.size(), 3U);
+  EXPECT_EQ(gateway.open_at("a").size(), 3U);
+  EXPECT_TRUE(gateway.survey().running->front().stateful);
+}
+
 }  // namespace fettle::gateway::only_node_test

@@ -8,6 +8,8 @@ namespace fettle::core {
 
 /// A request is lost if its client leaves with nothing after this long.
 inline constexpr std::chrono::seconds kUnservedAfter{30};
+/// A request counts as dropped if it has had no byte for this long, and nothing explains that.
+inline constexpr std::chrono::minutes kDroppedAfter{2};
 
 enum class TokensDue : std::uint8_t {
   /// A healthy engine may be silent at any time: the request is not streamed, or has tools.
