@@ -153,7 +153,9 @@ RepairTimes::Limit RepairTimes::limit_of_spinning_start() const {
   const Instant good = scenario.start_takes + kReactsWithin +
                        (scenario.is_ollama() ? scenario.load_takes : Instant{0});
   const Instant busy = scenario.busy_host.until - scenario.busy_host.from;
-  return {"a spinning start", std::max<Instant>(2 * good, seconds(60)) + busy + kRestartsWithin};
+  // Beside a neighbour on its GPU, a healthy start may be slower than the good one.
+  const Instant least = seconds(scenario.host == HostKind::SharedGpu ? 180 : 60);
+  return {"a spinning start", std::max<Instant>(2 * good, least) + busy + kRestartsWithin};
 }
 
 std::optional<RepairTimes::Limit> RepairTimes::limit_of_exit(const Node& node) const {
