@@ -6,6 +6,7 @@
 #include "core/health/director_hosts.h"
 #include "core/repair/preflight.h"
 #include "core/repair/runs.h"
+#include "core/state/report_codec.h"
 #include "daemon/common/group_side.h"
 #include "daemon/work/at_hand.h"
 #include "daemon/work/container_check.h"
@@ -34,8 +35,8 @@ class Rehearsal {
         .level = state().level, .stamp = now_, .command = std::move(command)};
     engine_.apply(Index{++index_}, entry);
   }
-  void lacks(AtHand::Lacks lacks) {
-    facts_.lacks.merge(lacks);
+  void report(core::HostProblems problems) {
+    facts_.report.problems.merge(problems);
     tell(core::command::UpdateMembers{.facts = {facts_}});
   }
   /// Until a director that could not be asked counts as away.
@@ -86,14 +87,14 @@ class Looks {
             [this](const std::function<void(const core::NeededThings&)>& done) {
               done(core::needed_at(rehearsal_.state(), rehearsal_.self()));
             },
-            [this](AtHand::Lacks lacks) {
-              rehearsal_.lacks(std::move(lacks));
+            [this](core::HostProblems lacks) {
+              rehearsal_.report(std::move(lacks));
               looked_at_hand_ = true;
               end_if_done();
             }),
         containers_(loop_, rehearsal_.self(),
-                    [this](ContainerCheck::Problems problems) {
-                      rehearsal_.lacks(std::move(problems));
+                    [this](core::HostProblems problems) {
+                      rehearsal_.report(std::move(problems));
                       inspected_ = true;
                       end_if_done();
                     }),
@@ -122,7 +123,10 @@ class Looks {
     }
     return all;
   }
-  bool is_absent(const std::string& thing) const { return containers_.is_absent(thing); }
+  bool is_absent(const core::Concern& about) const {
+    const auto problem = core::problem_of(about);
+    return problem && containers_.is_absent(*problem);
+  }
 
  private:
   void take(std::map<std::string, core::DirectorView> views) {
@@ -164,7 +168,7 @@ Findings look_around(const MemberFiles& files) {
   Findings found{.failures = looks.unheard(), .warnings = {}};
   for (const auto& [about, id] : rehearsal.state().troubles) {
     if (about.trouble == core::Trouble::Discovery) continue;  // the rehearsal has one member
-    auto& sentences = looks.is_absent(about.thing) ? found.warnings : found.failures;
+    auto& sentences = looks.is_absent(about) ? found.warnings : found.failures;
     sentences.push_back(rehearsal.state().incidents.at(id).reason);
   }
   return found;

@@ -205,7 +205,7 @@ Status Member::open_voter(MemberFiles& files, std::uint64_t seed) {
     }
   }
   group::Config config = group_config(files, incarnation_, seed);
-  config.facts.lacks = work_->slow_warnings();
+  config.facts.report = work_->first_report();
   config.stores = !stores_->is_cut_off();
   config.why_absent = stores_->why_absent();
   if (!config.stores || !may_found(file, loaded, !config.alone && stores_->has_lost_log()))
@@ -224,7 +224,7 @@ Status Member::open_group(MemberFiles& files) {
   const spec::MemberFile& file = files.member;
   if (!file.is_agent()) return open_voter(files, seed);
   AgentConfig config = agent_config(files, incarnation_, host_generation_, seed);
-  config.facts.lacks = work_->slow_warnings();
+  config.facts.report = work_->first_report();
   config.data_dir = stores_->place().folder;
   config.stores = !stores_->is_cut_off();
   config.keep_voters = [this, alive = alive_](const std::vector<wire::Voter>& voters) {

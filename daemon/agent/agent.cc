@@ -268,9 +268,9 @@ void Agent::write(core::Command command, std::string key, core::Caller caller, W
 
 void Agent::take_files(OwnFiles files) {
   loop_.post([this, files = std::move(files)] {
-    auto lacks = std::move(config_.facts.lacks);
+    auto own_report = std::move(config_.facts.report);
     config_.facts = files.facts;
-    config_.facts.lacks = std::move(lacks);
+    config_.facts.report = std::move(own_report);
     tell_facts();
   });
 }

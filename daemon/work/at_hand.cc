@@ -35,7 +35,7 @@ std::string lack_of_program(const core::AllowList& allow, const std::string& pro
 }  // namespace
 
 AtHand::AtHand(io::Loop& loop, io::Worker& worker, alerts::Sender& sender, Needs needs,
-               std::function<void(Lacks)> report)
+               std::function<void(core::HostProblems)> report)
     : loop_(loop),
       worker_(worker),
       sender_(sender),
@@ -60,7 +60,8 @@ void AtHand::look_at(const core::NeededThings& needed) {
   for (const core::ReceiverSpec& receiver : needed.receivers) {
     sender_.look(receiver, [this, round, name = receiver.name](const Status& ready) {
       if (!ready) {
-        round->lacks["receiver/" + name] = "no message reaches " + name + ": " + ready.error().what;
+        round->lacks[{core::HostProblem::Kind::Receiver, name}] =
+            "no message reaches " + name + ": " + ready.error().what;
       }
       ended(round);
     });
@@ -72,28 +73,30 @@ void AtHand::look_at(const core::NeededThings& needed) {
 void AtHand::look_at_secrets(const std::vector<std::string>& secrets, Round& round) const {
   for (const std::string& name : secrets) {
     const auto secret = secrets_(name);
-    if (!secret) round.lacks["secret/" + name] = "could not ask nodes now: " + secret.error().what;
+    if (secret) continue;
+    round.lacks[{core::HostProblem::Kind::Secret, name}] =
+        "could not ask nodes now: " + secret.error().what;
   }
 }
 
 void AtHand::look_at_files(const core::NeededThings& needed, const std::shared_ptr<Round>& round) {
-  auto found = std::make_shared<Lacks>();
+  auto found = std::make_shared<core::HostProblems>();
   const bool queued = worker_.submit(
       loop_,
       [found, needed, allow = allow_] {
         for (const std::string& program : needed.programs) {
           const std::string lack = lack_of_program(allow, program);
-          if (!lack.empty()) found->emplace("program" + program, lack);
+          if (!lack.empty()) (*found)[{core::HostProblem::Kind::Program, program}] = lack;
         }
         for (const std::string& file : needed.files) {
           if (access(io::local_ca_path(file).c_str(), R_OK) == 0) continue;
-          found->emplace("file" + file,
+          found->emplace(core::HostProblem{core::HostProblem::Kind::File, file},
                          "could not ask nodes now: " + file + ": " + std::strerror(errno));
         }
         for (const std::string& zone : needed.zones) {
           const auto known = find_time_zone(zone);
           if (known) continue;
-          found->emplace("zone/" + zone,
+          found->emplace(core::HostProblem{core::HostProblem::Kind::TimeZone, zone},
                          "maintenance windows of " + zone +
                              " never open, and drills never begin: " + known.error().what);
         }

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
@@ -21,12 +20,10 @@ class AtHand {
   static constexpr core::Duration kEvery = std::chrono::minutes(1);
   /// Answers what this host needs, on the work loop; it may not answer at all.
   using Needs = std::function<void(std::function<void(const core::NeededThings&)>)>;
-  /// By thing, why it could not be used now (core::MemberFacts::lacks).
-  using Lacks = std::map<std::string, std::string>;
 
   /// `worker` looks at files; it and `sender` outlive this.
   AtHand(io::Loop& loop, io::Worker& worker, alerts::Sender& sender, Needs needs,
-         std::function<void(Lacks)> report);
+         std::function<void(core::HostProblems)> report);
   ~AtHand();
   AtHand(const AtHand&) = delete;
   AtHand& operator=(const AtHand&) = delete;
@@ -36,7 +33,7 @@ class AtHand {
 
  private:
   struct Round {
-    Lacks lacks;
+    core::HostProblems lacks;
     std::size_t open = 0;  // looks that have not ended
   };
   void look_at(const core::NeededThings& needed);
@@ -48,7 +45,7 @@ class AtHand {
   io::Worker& worker_;
   alerts::Sender& sender_;
   Needs needs_;
-  std::function<void(Lacks)> report_;
+  std::function<void(core::HostProblems)> report_;
   core::AllowList allow_;
   alerts::Secrets secrets_;
   io::Timer timer_;

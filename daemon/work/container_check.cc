@@ -4,12 +4,11 @@
 
 #include "actions/container_facts.h"
 #include "core/model/unit_name.h"
-#include "core/repair/at_hand.h"
 
 namespace fettle::daemon {
 
 ContainerCheck::ContainerCheck(io::Loop& loop, std::string member,
-                               std::function<void(Problems)> report)
+                               std::function<void(core::HostProblems)> report)
     : loop_(loop), member_(std::move(member)), report_(std::move(report)), timer_(loop) {}
 
 void ContainerCheck::configure(core::AllowList allow, std::string socket) {
@@ -48,7 +47,7 @@ void ContainerCheck::begin_round() {
 }
 
 void ContainerCheck::take(const Part& part, const Result<io::Container>& found) {
-  const std::string key = core::container_key(member_, part.unit);
+  const core::HostProblem key{core::HostProblem::Kind::Container, part.unit};
   const std::string on = " (on " + member_ + ")";
   if (!found) {
     if (found.error().code == Code::NotFound) absent_.insert(key);

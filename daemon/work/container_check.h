@@ -5,12 +5,12 @@
 
 #include <functional>
 #include <list>
-#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "core/model/allow.h"
+#include "core/model/member_report.h"
 #include "core/model/sample.h"
 #include "io/clients/container_api.h"
 #include "io/loop/timer.h"
@@ -22,18 +22,17 @@ class ContainerCheck {
   static constexpr core::Duration kEvery = std::chrono::minutes(1);
   /// After a problem, which may be only a container that is being replaced.
   static constexpr core::Duration kAgainAfter = std::chrono::seconds(5);
-  /// By core::container_key(), for core::MemberFacts::lacks.
-  using Problems = std::map<std::string, std::string>;
 
   /// `report` is called after each round, never from within a call.
-  ContainerCheck(io::Loop& loop, std::string member, std::function<void(Problems)> report);
+  ContainerCheck(io::Loop& loop, std::string member,
+                 std::function<void(core::HostProblems)> report);
 
   /// `socket`: empty for the defaults.
   void configure(core::AllowList allow, std::string socket);
   /// The nodes that this member probes. Those on its own host have their parts.
   void watch(const std::vector<core::Watch>& watches);
-  /// True if the problem with this key is only that no such container exists.
-  bool is_absent(const std::string& key) const { return absent_.contains(key); }
+  /// True if the problem is only that no such container exists.
+  bool is_absent(const core::HostProblem& problem) const { return absent_.contains(problem); }
 
  private:
   struct Part {
@@ -48,14 +47,14 @@ class ContainerCheck {
 
   io::Loop& loop_;
   std::string member_;
-  std::function<void(Problems)> report_;
+  std::function<void(core::HostProblems)> report_;
   core::AllowList allow_;
   std::string socket_;
   std::vector<Part> parts_;
   std::list<io::ContainerApi> requests_;  // of the newest round
   std::size_t open_ = 0;
-  Problems problems_;
-  std::set<std::string> absent_;
+  core::HostProblems problems_;
+  std::set<core::HostProblem> absent_;
   io::Timer timer_;
 };
 

@@ -3,8 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include "core/repair/at_hand.h"
-#include "core/repair/start_obstacles.h"
 #include "io/host/file_systems.h"
 #include "io/loop/loop.h"
 
@@ -69,12 +67,12 @@ std::string DataDisk::about_disk() const {
   return std::string(to_string(fault_));
 }
 
-std::map<std::string, std::string> DataDisk::problems() const {
+core::MemberReport DataDisk::report() const {
   if (io::Loop::now() < silent_until_) return {};
   const std::string disk =
       "the disk of the data directory of " + member_ + " (" + place_.data_dir + ") ";
-  std::map<std::string, std::string> all;
-  if (full_ || reserve_->is_needed()) all[core::full_disk_key(member_)] = disk + "is full";
+  core::MemberReport all;
+  if (full_ || reserve_->is_needed()) all.full_disk = disk + "is full";
   std::string text = about_disk();
   if (!damaged_.empty()) {
     text = "has damaged data: " + damaged_ +
@@ -82,7 +80,7 @@ std::map<std::string, std::string> DataDisk::problems() const {
            "disk, and then move those files away" +
            (text.empty() ? "" : ". The disk also " + text);
   }
-  if (!text.empty()) all[core::disk_key(member_)] = disk + text;
+  if (!text.empty()) all.problems[{core::HostProblem::Kind::Disk}] = disk + text;
   return all;
 }
 

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 
 #include "base/result.h"
 #include "core/detect/disk_faults.h"
+#include "core/model/member_report.h"
 #include "core/model/time.h"
 #include "io/loop/blocking_call.h"
 #include "store/reserve.h"
@@ -41,8 +41,8 @@ class DataDisk {
 
   /// Begins a measurement, unless one is under way.
   void measure();
-  /// Entries of MemberFacts::lacks, without live numbers.
-  [[nodiscard]] std::map<std::string, std::string> problems() const;
+  /// The disk's part of this member's report, without live numbers.
+  [[nodiscard]] core::MemberReport report() const;
 
  private:
   void take(const Result<core::FileSystem>& disk);

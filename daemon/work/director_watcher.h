@@ -79,8 +79,8 @@ class DirectorWatcher {
   /// This member has the group's newest state. Until then it changes no list of the gateway.
   void caught_up();
   /// While there is no leader: what the gateways show, and how they are steered.
-  /// `outages`: OutageWatch::reports().
-  OwnView::Sights gateway_sights(const core::Texts& outages) const;
+  /// `found`: OutageWatch::report().
+  OwnView::Sights gateway_sights(const core::MemberReport& found) const;
   void steer_by(const OwnView& view);
   /// A canary of this host has found something that looks like nonsense.
   void doubted(const std::string& node);

@@ -3,7 +3,6 @@
 #include <csignal>
 
 #include "base/text.h"
-#include "core/repair/at_hand.h"
 #include "daemon/common/log.h"
 
 namespace fettle::daemon {
@@ -26,9 +25,9 @@ void FirewallKeeper::admit_joining(const std::string& name, const std::string& i
   if (timer_.active() && !nft_) check_after(core::Duration{0});
 }
 
-std::map<std::string, std::string> FirewallKeeper::problems() const {
+core::HostProblems FirewallKeeper::problems() const {
   if (problem_.empty()) return {};
-  return {{core::open_ports_key(self_), problem_}};
+  return {{core::HostProblem{core::HostProblem::Kind::OpenPorts}, problem_}};
 }
 
 void FirewallKeeper::check_after(core::Duration pause) {

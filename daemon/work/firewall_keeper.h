@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "api/backend.h"
+#include "core/model/member_report.h"
 #include "daemon/work/admitted_hosts.h"
 #include "io/host/process.h"
 #include "io/loop/timer.h"
@@ -25,8 +26,8 @@ class FirewallKeeper {
 
   /// For a host that has shown a valid invitation.
   void admit_joining(const std::string& name, const std::string& ip);
-  /// An entry of MemberFacts::lacks while the filter cannot be written.
-  [[nodiscard]] std::map<std::string, std::string> problems() const;
+  /// One problem, while the filter cannot be written.
+  [[nodiscard]] core::HostProblems problems() const;
 
  private:
   struct Filter {

@@ -1,7 +1,6 @@
 #include "daemon/work/observer.h"
 
 #include "core/detect/host_readings.h"
-#include "core/repair/start_obstacles.h"
 #include "daemon/common/log.h"
 
 namespace fettle::daemon {
@@ -59,7 +58,7 @@ SavedBaselines Observer::baselines() {
 void Observer::save_if_due() {
   constexpr core::Duration kSaveGapMax = std::chrono::minutes(10);
   if (!file_ || !unsaved_) return;
-  const auto before = std::exchange(saved_warnings_, warnings());
+  const auto before = std::exchange(saved_warnings_, judge_.warnings());
   if (before == saved_warnings_ && io::Loop::now() < save_at_) return;
   file_->save(baselines());
   unsaved_ = false;
@@ -110,12 +109,12 @@ std::map<std::string, std::vector<core::ProbeLooks>> Observer::host_readings() c
   return found;
 }
 
-std::map<std::string, std::string> Observer::start_obstacles() const {
-  std::map<std::string, std::string> lacks;
+core::MemberReport Observer::report() const {
+  core::MemberReport found = judge_.warnings();
   for (const auto& [probe, obstacle] : start_obstacles_) {
-    lacks.emplace(core::start_obstacle_key(probe.first), obstacle);
+    found.start_obstacles.emplace(probe.first, obstacle);
   }
-  return lacks;
+  return found;
 }
 
 core::Judgement Observer::take(const core::Sample& sample) {

@@ -50,10 +50,8 @@ class Observer {
   void alarm(const std::string& node) { scheduler_.alarm(node); }
   void use(io::Resolver::LocalHosts hosts) { resolver_.use(std::move(hosts)); }
   probes::ProbeContext& probe_context() { return scheduler_.context(); }
-  /// Of nodes and services that are slow, as entries of MemberFacts::lacks.
-  std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
-  /// The same, of nodes on this host that might not start again.
-  std::map<std::string, std::string> start_obstacles() const;
+  /// The nodes and services that are slow, and the nodes on this host that might not start again.
+  core::MemberReport report() const;
   std::vector<core::Opinion> opinions() const { return judge_.table(io::Loop::now()); }
   /// Each is reported with the node's opinions from now on.
   void diagnose(const std::string& node, const core::Diagnosis& diagnosis);
@@ -97,7 +95,7 @@ class Observer {
   bool unsaved_ = false;  // a canary has ended since the last save
   core::Time save_at_;
   core::Duration save_gap_ = kTellAllEvery;
-  std::map<std::string, std::string> saved_warnings_;
+  core::MemberReport saved_warnings_;
 };
 
 }  // namespace fettle::daemon

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/detect/outage/outage_judge.h"
+#include "core/model/member_report.h"
 #include "io/loop/loop.h"
 #include "io/loop/worker.h"
 
@@ -24,16 +25,15 @@ class OutageWatch {
   /// Replaces what the last call said.
   void probes(const std::vector<core::Watch>& watches);
 
-  /// To be called about once a second. True: reports() has changed.
+  /// To be called about once a second. True: report() has changed.
   bool judge(core::Time now);
-  /// As entries of MemberFacts::lacks.
-  [[nodiscard]] const std::map<std::string, std::string>& reports() const { return reports_; }
+  [[nodiscard]] const core::MemberReport& report() const { return report_; }
 
  private:
   std::shared_ptr<core::WorkRecords> records_;
   std::map<std::string, core::OutageJudge> judges_;  // by service
-  std::map<std::string, std::string> reports_;
-  std::map<std::string, std::string> saved_;  // reports that wait for their service's judge
+  core::MemberReport report_;
+  core::MemberReport saved_;  // outages and losses that wait for their service's judge
   core::Time restored_at_;
   std::map<std::string, core::Texts> errors_;  // by service
   std::function<void()> save_ = [] {};

@@ -207,16 +207,16 @@ void TriggerWatcher::save_positions() {
   if (!positions.empty() || !positions_.empty()) positions_.save(positions, host_.loop(), thread());
 }
 
-core::Texts TriggerWatcher::problems() const {
-  core::Texts problems;
+core::HostProblems TriggerWatcher::problems() const {
+  constexpr auto kTrigger = core::HostProblem::Kind::Trigger;
+  core::HostProblems problems;
   for (const auto& [location, problem] : *zone_problems_) {
-    if (!problem.empty()) problems[core::kTriggerKey + location] = problem;
+    if (!problem.empty()) problems[{kTrigger, location}] = problem;
   }
   for (const auto& [name, node] : nodes_) {
-    // An agent's facts are bounded, and one mistake in the spec may show at each node.
-    constexpr std::size_t kProblemsMax = 12;
     const auto add = [&](const std::string& what, const std::string& text) {
-      if (problems.size() < kProblemsMax) problems[(core::kTriggerKey + name).append(what)] = text;
+      if (problems.size() < core::MemberReport::kTriggerProblemsMax)
+        problems[{kTrigger, name + what}] = text;
     };
     for (const auto& [path, log] : node.logs) {
       if (!log->problem.empty())

@@ -7,6 +7,7 @@
 #include "core/detect/record/service_record.h"
 #include "core/detect/script_watch.h"
 #include "core/detect/trigger_judge.h"
+#include "core/model/member_report.h"
 #include "daemon/work/log_positions.h"
 #include "io/host/followed_file.h"
 #include "probes/host/host_context.h"
@@ -31,8 +32,8 @@ class TriggerWatcher {
   /// To be called once a second.
   void tick();
 
-  /// As entries of MemberFacts::lacks.
-  [[nodiscard]] core::Texts problems() const;
+  /// The triggers that cannot be evaluated.
+  [[nodiscard]] core::HostProblems problems() const;
   [[nodiscard]] core::Texts explain(const std::string& node) const;
 
  private:

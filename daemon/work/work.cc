@@ -6,7 +6,6 @@
 
 #include "api/questions.h"
 #include "api/routes/own_view_reads.h"
-#include "api/views/cluster_findings.h"
 #include "api/views/views.h"
 #include "base/check.h"
 #include "core/cluster/member_keys.h"
@@ -80,17 +79,17 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
       leaderless_(loop, open_alerts_, performer_,
                   {config_.self, config_.starts, config_.data_dir, config_.reserve,
                    std::bind_front(&Observer::opinions, &observer_),
-                   [this] { return directors_.gateway_sights(outages_.reports()); },
+                   [this] { return directors_.gateway_sights(outages_.report()); },
                    std::bind_front(&DirectorWatcher::steer_by, &directors_),
                    std::bind_front(&Work::watch, this), config_.why_absent}),
       at_hand_(loop, parser, sender_, std::bind_front(&Work::ask_for_needs, this),
-               [this](AtHand::Lacks lacks) {
+               [this](core::HostProblems lacks) {
                  lacks_ = std::move(lacks);
-                 tell_lacks();
+                 send_report();
                }),
       containers_(loop, config_.self,
-                  [this](ContainerCheck::Problems problems) {
-                    if (std::exchange(container_problems_, problems) != problems) tell_lacks();
+                  [this](core::HostProblems problems) {
+                    if (std::exchange(container_problems_, problems) != problems) send_report();
                   }),
       data_disk_(loop, config_.self, config_.place, config_.reserve, config_.on_room),
       counting_(loop),
@@ -140,12 +139,12 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
   resolver_.use(local_hosts);
   observer_.use(local_hosts);
   observer_.keep_baselines_in({loop, parser, config_.data_dir});
-  warnings_ = observer_.warnings();
+  findings_ = observer_.report();
   outages_.keep_in(loop, parser, config_.data_dir);
-  warnings_.insert(outages_.reports().begin(), outages_.reports().end());
-  warnings_.merge(data_disk_.problems());
-  warnings_.merge(units_.problems());
-  warnings_.merge(leaderless_.repair().report());
+  findings_.merge(outages_.report());
+  findings_.merge(data_disk_.report());
+  findings_.problems.merge(units_.problems());
+  findings_.merge(leaderless_.repair().report());
   directors_.divert_by(diverter_, std::bind_front(&Observer::hurry, &observer_));
 }
 
@@ -234,21 +233,20 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
   counting_.start_repeating(core::Behind::kWindow, [this] {
     behind_.take(observer_.counts(), io::thread_worked());
     data_disk_.measure();
-    tell_lacks();
+    send_report();
   });
   judging_.start_repeating(std::chrono::seconds(1), [this] {
     const bool outage_news = outages_.judge(io::Loop::now());
-    const AtHand::Lacks before = std::exchange(warnings_, observer_.warnings());
+    const core::MemberReport before = std::exchange(findings_, observer_.report());
     triggers_.tick();
-    warnings_.merge(triggers_.problems());
-    warnings_.merge(observer_.start_obstacles());
-    if (firewall_ != nullptr) warnings_.merge(firewall_->problems());
-    warnings_.merge(data_disk_.problems());
-    warnings_.merge(units_.problems());
+    findings_.problems.merge(triggers_.problems());
+    if (firewall_ != nullptr) findings_.problems.merge(firewall_->problems());
+    findings_.merge(data_disk_.report());
+    findings_.problems.merge(units_.problems());
     units_.read();
-    warnings_.merge(leaderless_.repair().report());
-    warnings_.merge(directors_.gateway_crashes().report(config_.self, io::Loop::now()));
-    if (outage_news || warnings_ != before) tell_lacks();
+    findings_.merge(leaderless_.repair().report());
+    findings_.gateway_crashes = directors_.gateway_crashes().report(config_.self, io::Loop::now());
+    if (outage_news || findings_ != before) send_report();
     if (!ready_ || !open_alerts_.take_due(io::Loop::now())) return;
     ask_for_needs(
         [this](const auto& needs) { open_alerts_.resolve(needs.receivers, config_.self); });
@@ -276,7 +274,7 @@ void Work::use(core::AllowList allow, std::string container_socket, std::string 
 void Work::use(Certificates certificates) {
   config_.certificates = std::move(certificates);
   if (server_ != nullptr) server_->use(config_.certificates.tls);
-  tell_lacks();
+  send_report();
 }
 
 std::string Work::ca_pin() const {
@@ -340,27 +338,27 @@ void Work::look_at_hand() {
   if (config_.votes || leaderless_.fallback()) at_hand_.look(config_.allow, config_.secrets);
 }
 
-void Work::tell_lacks() {
-  AtHand::Lacks lacks = lacks_;
-  for (auto& [thing, why] : lacks) {
-    if (config_.votes || !thing.starts_with("receiver/")) continue;
+void Work::send_report() {
+  using Kind = core::HostProblem::Kind;
+  core::MemberReport report{.problems = lacks_};
+  for (auto& [problem, why] : report.problems) {
+    if (config_.votes || problem.kind != Kind::Receiver) continue;
     why.insert(0, config_.self + " could not alert if the voter were lost: ");
   }
-  lacks.insert(container_problems_.begin(), container_problems_.end());
-  lacks.insert(outages_.reports().begin(), outages_.reports().end());
-  lacks.insert(warnings_.begin(), warnings_.end());
+  report.merge({.problems = container_problems_});
+  report.merge(outages_.report());
+  report.merge(findings_);
   const std::string why = behind_.why(config_.self);
-  if (!why.empty()) lacks[core::behind_key(config_.self)] = why;
+  if (!why.empty()) report.problems[{Kind::Behind}] = why;
   if (const auto& tls = config_.certificates.tls; tls != nullptr && !tls->ca().key.empty()) {
     const std::string ends =
         core::why_renew(config_.self, tls->own().until, tls->ca().until, io::Loop::wall_now());
-    if (!ends.empty()) lacks[core::certificate_key(config_.self)] = ends;
+    if (!ends.empty()) report.problems[{Kind::Certificate}] = ends;
   }
   if (config_.votes && config_.certificates.names_ca_key) {
-    lacks[api::kCaKeyFact] =
-        config_.certificates.authority ? api::kCaKeyPresent : api::kCaKeyMissing;
+    report.ca_key = config_.certificates.authority ? core::CaKey::Present : core::CaKey::Missing;
   }
-  group_->change_facts([lacks](core::MemberFacts& facts) { facts.lacks = lacks; });
+  group_->change_facts([report](core::MemberFacts& facts) { facts.report = report; });
 }
 
 void Work::close() {

@@ -107,8 +107,8 @@ class Work final : public api::Backend {
   void requests(api::RequestQuery query, TrafficWatcher::Listed done) override {
     traffic_.list_requests(query, std::move(done));
   }
-  /// Those of the previous start belong in this member's first facts, or they would seem solved.
-  const AtHand::Lacks& slow_warnings() const { return warnings_; }
+  /// What the previous start found belongs in this member's first facts, or it would seem solved.
+  const core::MemberReport& first_report() const { return findings_; }
   std::string ca_pin() const override;
   std::string api_address() const override { return config_.api_address; }
   Result<io::KeyAndCertificate> authority() const override;
@@ -131,7 +131,7 @@ class Work final : public api::Backend {
   void look_at_hand();
   void send_test(const core::ReceiverSpec& receiver, const alerts::Delivery& test,
                  std::function<void(Result<std::string>)> done);
-  void tell_lacks();
+  void send_report();
 
   io::Loop& loop_;
   io::Worker& parser_;
@@ -161,14 +161,14 @@ class Work final : public api::Backend {
   Leaderless leaderless_;
   std::vector<std::string> engine_secrets_;  // their names; only on an agent with a gateway
   AtHand at_hand_;
-  AtHand::Lacks lacks_;     // as at_hand_ found them
-  AtHand::Lacks warnings_;  // of observer_ and data_disk_
+  core::HostProblems lacks_;     // as at_hand_ found them
+  core::MemberReport findings_;  // what is collected each second
   ContainerCheck containers_;
-  ContainerCheck::Problems container_problems_;
+  core::HostProblems container_problems_;
   core::Behind behind_;
   DataDisk data_disk_;
   LostHistory lost_history_{config_.has_lost_log};
-  UnitReports units_{loop_, parser_, config_.self};
+  UnitReports units_{loop_, parser_};
   std::unique_ptr<FirewallKeeper> firewall_;
   io::Timer counting_;
   io::Timer judging_;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "core/model/gateway/crash_key.h"
 
 namespace fettle::directors {
 
@@ -31,7 +30,7 @@ std::map<std::string, std::string> CrashWitness::report(const std::string& host,
   const std::string cut =
       cut_ == 0 ? "No request was known to be open"
                 : std::format("That cut about {} request{}", cut_, cut_ == 1 ? "" : "s");
-  report_[core::gateway_crash_key(printable(process_))] = std::format(
+  report_[printable(process_)] = std::format(
       "Fettle's gateway on {} crashed or froze{}, and runs again. {}. Read its log for the cause",
       host, times, cut);
   reported_at_ = now;

@@ -18,7 +18,7 @@ class CrashWitness {
 
   /// Takes the reply to a survey of that service.
   void polled(const std::string& service, const gateway::Reply& reply);
-  /// For MemberFacts::lacks. `host`: this member's name.
+  /// For MemberReport::gateway_crashes. `host`: this member's name.
   std::map<std::string, std::string> report(const std::string& host, core::Time now);
 
  private:

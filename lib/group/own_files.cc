@@ -18,7 +18,7 @@ bool Voter::files_are_spec() const {
 
 void Voter::take_files(core::MemberFacts facts, std::optional<core::Spec> spec,
                        AgentRights rights) {
-  facts.lacks = std::move(config_.facts.lacks);
+  facts.report = std::move(config_.facts.report);
   config_.facts = std::move(facts);
   if (spec) config_.spec = std::move(spec);
   config_.agent_rights = std::move(rights);

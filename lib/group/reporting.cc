@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/cluster/state_hashes.h"
-#include "core/health/outage_reports.h"
 #include "core/state/maintained_hosts.h"
 #include "group/loaded_log.h"
 #include "group/voter.h"
@@ -114,12 +113,9 @@ void Voter::alert_applied(const core::command::AlertFinished& told) {
 /// A member that was removed hears no leader, and misses none. Nor does one whose peers are in
 /// maintenance, as long as its own users are served.
 void Voter::watch_leadership() {
-  const auto is_outage = [](const auto& fact) {
-    return fact.first.starts_with(core::outage_key(""));
-  };
   const bool is_planned = !no_leader_.is_firing() &&
                           host_.wall() < core::leaderless_until(engine_.state()) &&
-                          std::ranges::none_of(config_.facts.lacks, is_outage);
+                          config_.facts.report.outages.empty();
   const bool misses = raft_.leader().empty() && !acquaintance_.is_removed() && !is_planned;
   if (!no_leader_.look(host_.now(), misses, raft_.log().last_index())) return;
   std::string text =

@@ -50,9 +50,9 @@ TEST_F(Doctor, WarnsOfTwoVotersAndOfACaKeyThatExistsOnce) {
   for (const char* name : {"gpu1", "gpu2", "gpu3"})
     state.members[name] = {.name = name, .level = core::kEngineLevel};
   EXPECT_TRUE(cluster_findings(state).empty()) << "the operator keeps the CA elsewhere";
-  state.members["gpu1"].lacks[kCaKeyFact] = kCaKeyMissing;
+  state.members["gpu1"].report.ca_key = core::CaKey::Missing;
   EXPECT_EQ(finds("no voter has the CA's key")["warning"], true);
-  state.members["gpu1"].lacks[kCaKeyFact] = kCaKeyPresent;
+  state.members["gpu1"].report.ca_key = core::CaKey::Present;
   EXPECT_EQ(finds("the CA's key is only on gpu1")["warning"], true);
   state.members["gpu2"] = state.members["gpu1"];
   EXPECT_TRUE(cluster_findings(state).empty());

@@ -182,9 +182,9 @@ class Site : public ToldStory {
     passes(name);
   }
 
-  void reports(const std::string& key, const std::string& text) {
+  void reports_outage(const std::string& clause) {
     MemberFacts facts = state().members.at(self_);
-    facts.lacks[key] = text;
+    facts.report.outages["chat"].clause = clause;
     meets(std::move(facts));
   }
 
@@ -266,7 +266,7 @@ TEST(Situation, FrozenWithARestartDue) {
   Site site(under_up(), {cli::up::kMemberName});
   freezes(site);
   site.waits(minutes(1));
-  site.reports(outage_key("chat"), "5 of 5 requests failed or stood still within a minute");
+  site.reports_outage("5 of 5 requests failed or stood still within a minute");
   site.waits(seconds(15));
   record("frozen", site);
 }
@@ -330,7 +330,7 @@ TEST(Situation, RequestsFailWhileItsHealthIsGreen) {
                found);
   };
   finds({.is_pending = true});  // as a host reports while it has no fault to explain
-  site.reports(outage_key("chat"), "24 of 24 requests failed or stood still within a minute");
+  site.reports_outage("24 of 24 requests failed or stood still within a minute");
   finds(diagnose_error(Diagnosis::Source::ServingLog,
                        "jinja2.exceptions.TemplateSyntaxError: unexpected '}'", {}));
   site.waits(seconds(15));

@@ -26,8 +26,10 @@ std::string own_report(const std::string& file) {
   core::OwnRepair repair(
       "gpu2", {.now = [] { return core::Time{}; }, .wall = [] { return core::WallTime{}; }});
   EXPECT_TRUE(repair.load(bytes_of(std::string(kFolder) + "/" + file)));
+  const core::MemberReport own = repair.report();
   std::string report;
-  for (const auto& [key, text] : repair.report()) report += text;
+  for (const auto& [problem, text] : own.problems) report += text;
+  for (const auto& [restart, text] : own.own_restarts) report += text;
   return report;
 }
 
@@ -46,7 +48,7 @@ TEST(ReleasedFiles, Outages) {
   io::Worker files("files");
   OutageWatch watch(std::make_shared<core::WorkRecords>());
   watch.keep_in(loop, files, kFolder);
-  EXPECT_TRUE(watch.reports().at("outage/chat").starts_with("96 of 129 requests failed"));
+  EXPECT_TRUE(watch.report().outages.at("chat").clause.starts_with("96 of 129 requests failed"));
 }
 
 TEST(ReleasedFiles, FreezeAndRestartWithoutALeader) {

@@ -174,12 +174,12 @@ class Play {
 
   void live_a_second() {
     core::MemberFacts facts = group_.state().members.at("m1");
-    facts.lacks.clear();
+    facts.report = {};
     for (const auto& [name, engine] : engines_) {
       if (engine.model_returns_at > now())
-        facts.lacks[core::start_obstacle_key(name)] = "its model is missing";
+        facts.report.start_obstacles[name] = "its model is missing";
     }
-    if (facts.lacks != group_.state().members.at("m1").lacks)
+    if (facts.report != group_.state().members.at("m1").report)
       group_.order(command::UpdateMembers{.facts = {facts}});
     for (auto& [name, engine] : engines_) {
       const bool is_hot = engine.hot_since != core::kNever;

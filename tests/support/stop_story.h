@@ -43,9 +43,9 @@ class StopStory : public EngineStory {
   }
   void fires(const std::string& name) { reports("m2", {{name, {wall()}}}); }
 
-  void host_reports(const std::string& key) {
+  void host_asks_for_restart(const std::string& name) {
     MemberFacts facts = engine.state().members.at("m2");
-    facts.lacks[key] = "it is so";
+    facts.report.restarts[name].text = "it is so";
     meets(std::move(facts));
   }
 

@@ -21,7 +21,7 @@ inline Spec unit_spec(const Names& nodes) {
 /// m2 reports that the node might not start again.
 inline void loses_its_model(EngineStory& story, const std::string& node) {
   MemberFacts facts = story.engine.state().members.at("m2");
-  facts.lacks[start_obstacle_key(node)] = "the model /m is missing";
+  facts.report.start_obstacles[node] = "the model /m is missing";
   story.meets(std::move(facts));
 }
 

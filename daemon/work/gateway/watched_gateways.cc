@@ -1,7 +1,6 @@
 // The part of DirectorWatcher that only Fettle's own gateway needs.
 #include <algorithm>
 
-#include "core/health/outage_reports.h"
 #include "core/model/doctors_mark.h"
 #include "daemon/work/director_watcher.h"
 #include "directors/gateway/status_reader.h"
@@ -17,7 +16,7 @@ void DirectorWatcher::caught_up() {
   }
 }
 
-OwnView::Sights DirectorWatcher::gateway_sights(const core::Texts& outages) const {
+OwnView::Sights DirectorWatcher::gateway_sights(const core::MemberReport& found) const {
   OwnView::Sights sights;
   for (const auto& [service, watched] : watched_) {
     if (watched.gateway == nullptr) continue;
@@ -27,8 +26,8 @@ OwnView::Sights DirectorWatcher::gateway_sights(const core::Texts& outages) cons
       if (std::ranges::binary_search(watched.requests.suspicions().stalled, server))
         sight.stalled.insert(node);
     }
-    const auto outage = outages.find(core::outage_key(service));
-    if (outage != outages.end()) sight.outage = outage->second;
+    if (const auto* outage = core::find_entry(found.outages, service))
+      sight.outage = outage->clause;
   }
   return sights;
 }

@@ -10,11 +10,10 @@ std::optional<ClusterFinding> ca_key_finding(const core::State& state,
   std::vector<std::string> holders;
   bool is_configured = false;
   for (const std::string& name : voters) {
-    const core::MemberFacts& facts = state.members.at(name);
-    const auto fact = facts.lacks.find(kCaKeyFact);
-    if (fact == facts.lacks.end()) continue;
+    const core::CaKey key = state.members.at(name).report.ca_key;
+    if (key == core::CaKey::NotConfigured) continue;
     is_configured = true;
-    if (fact->second == kCaKeyPresent) holders.push_back(name);
+    if (key == core::CaKey::Present) holders.push_back(name);
   }
   if (!is_configured || holders.size() > 1) return std::nullopt;
   const std::string harm = "no host can join, and no certificate can be renewed. ";

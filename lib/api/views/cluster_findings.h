@@ -9,12 +9,6 @@
 
 namespace fettle::api {
 
-/// In the MemberFacts::lacks of a voter with `tls.ca_key`: whether that file holds the CA's key.
-/// The state machine ignores the entry.
-inline constexpr const char* kCaKeyFact = "ca_key";
-inline constexpr const char* kCaKeyPresent = "present";
-inline constexpr const char* kCaKeyMissing = "missing";
-
 struct ClusterFinding {
   std::string cause;
   std::string text;

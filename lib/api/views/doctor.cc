@@ -260,7 +260,7 @@ class Doctor {
   }
 
   void bypass(const core::ServiceSpec& service) {
-    const std::string nodes = core::reported_fact(state_, core::bypass_key(service.name));
+    const std::string nodes = core::reported_bypass(state_, service.name);
     if (nodes.empty()) return;
     add_problem(false,
                 "clients bypass the gateway, and reach " + nodes +

@@ -168,7 +168,7 @@ class ServiceReader {
     } else {
       text += "Requests wait a while, and then get status 503.";
     }
-    if (!core::reported_fact(state_, core::bypass_key(service_.name)).empty())
+    if (!core::reported_bypass(state_, service_.name).empty())
       text += " Those of clients that bypass the gateway fail at once.";
     return text;
   }

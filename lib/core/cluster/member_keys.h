@@ -21,9 +21,7 @@ void remember_key(State& state, const std::string& member, const std::string& ke
 ClientAnswer revoke_keys(Applying& ap, const command::RevokeKeys& command);
 ClientAnswer may_renew(const State& state, const command::RenewCertificate& command);
 
-/// In MemberFacts::lacks: the member's certificate ends soon.
-inline std::string certificate_key(const std::string& member) { return "certificate/" + member; }
-/// The words for that. Empty: there is time.
+/// The warning that the member's certificate ends soon. Empty: there is time.
 std::string why_renew(const std::string& member, WallTime until, WallTime ca_until, WallTime now);
 
 }  // namespace fettle::core

@@ -108,7 +108,7 @@ class Judge {
   /// See ActivityRecorder::gpu_failed().
   void gpu_failed(const std::string& node) { signals_.gpu_failed(node); }
   /// See Signals::warnings().
-  std::map<std::string, std::string> warnings() const { return signals_.warnings(); }
+  MemberReport warnings() const { return signals_.warnings(); }
   /// By service, to be saved and restored.
   std::map<std::string, CanarySpeed>& speeds() { return signals_.speeds(); }
 

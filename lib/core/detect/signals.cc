@@ -197,14 +197,15 @@ bool Signals::moves(const WorkRecord& record, const Sample& canary) {
   return counters.moved_after() >= canary.at && counters.probed_at() - counters.moved_at() < step;
 }
 
-std::map<std::string, std::string> Signals::warnings() const {
-  std::map<std::string, std::string> all;
+MemberReport Signals::warnings() const {
+  MemberReport report;
   for (const auto& [service, speed] : speeds_) {
     for (auto& [node, text] : speed.warnings(service))
-      all[slow_key(service, node)] = std::move(text);
-    for (auto& [node, why] : speed.restarts()) all[slow_restart_key(node)] = std::move(why);
+      report.slow[{service, node}] = std::move(text);
+    for (auto& [node, why] : speed.restarts())
+      report.restarts[node] = {.cause = RestartCause::Slow, .text = std::move(why)};
   }
-  return all;
+  return report;
 }
 
 }  // namespace fettle::core

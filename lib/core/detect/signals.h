@@ -28,6 +28,7 @@
 #include "core/detect/activity/activity_recorder.h"
 #include "core/detect/canary_speed.h"
 #include "core/detect/record/service_record.h"
+#include "core/model/member_report.h"
 #include "core/model/sample.h"
 #include "core/model/time.h"
 
@@ -74,8 +75,8 @@ class Signals {
   bool still_stands(const std::string& node) const;
   /// Its heartbeat has moved within kWorksFor.
   bool works(const std::string& node, Time at) const;
-  /// See CanarySpeed::warnings() and restarts(); by slow_key() and slow_restart_key().
-  std::map<std::string, std::string> warnings() const;
+  /// See CanarySpeed::warnings() and restarts().
+  MemberReport warnings() const;
   /// By service.
   std::map<std::string, CanarySpeed>& speeds() { return speeds_; }
 

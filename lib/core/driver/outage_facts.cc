@@ -1,12 +1,11 @@
 #include "core/driver/outage_facts.h"
 
+#include <algorithm>
+#include <format>
 #include <ranges>
 
 #include "base/text.h"
 #include "core/act/confidences.h"
-#include "core/health/dropped_jobs.h"
-#include "core/health/history.h"
-#include "core/health/outage_reports.h"
 #include "core/model/error_text.h"
 #include "core/paging/cause_text.h"
 
@@ -24,49 +23,47 @@ Diagnosis diagnosis_of(const UserError& error, const Texts& errors) {
   return diagnose_users_error(without_confidences(error.message), error.is_shared, errors);
 }
 
+LossReport loss_report(const ServicePart& losing, const UserHarm& harm, const Texts& errors) {
+  const Diagnosis found = diagnosis_of(harm.error, errors);
+  std::string text = std::format("{} {}{}: {}. {}", losing.service,
+                                 losing.part.empty() ? "loses requests" : "does not serve ",
+                                 losing.part, clause_with_status(harm), cause_text(found));
+  if (found.advice.empty()) {
+    text.append(text.ends_with(' ') ? "" : " ")
+        .append("To do: read its nodes' logs, and check their load.");
+  }
+  return {.text = std::move(text), .user_error = found.line};
+}
+
+std::chrono::milliseconds reported_age(Duration age) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(
+      std::clamp<Duration>(age, Duration{0}, MemberReport::kAgeMax));
+}
+
 }  // namespace
 
-std::map<std::string, std::string> outage_facts(const std::string& service,
-                                                const ServiceRecord& record,
-                                                const OutageJudge& judge, const Texts& errors,
-                                                Time now) {
-  constexpr std::size_t kWarningsMax = 8;
-  std::map<std::string, std::string> facts;
+MemberReport outage_facts(const std::string& service, const ServiceRecord& record,
+                          const OutageJudge& judge, const Texts& errors, Time now) {
+  MemberReport report;
   if (const UserHarm& outage = judge.outage(); !outage.clause.empty()) {
-    facts[outage_key(service)] = clause_with_status(outage);
-    facts[outage_age_key(service)] = std::to_string(to_ms(judge.age_when_found()));
-    facts[outage_advice_key(service)] = judge.advice();
+    report.outages[service] = {.clause = clause_with_status(outage),
+                               .age = reported_age(judge.age_when_found()),
+                               .advice = judge.advice()};
   }
-  for (const auto& [part, harm] : judge.warnings() | std::views::take(kWarningsMax)) {
-    const Diagnosis found = diagnosis_of(harm.error, errors);
-    const std::string key = losses_key(service) + part;
-    facts[key]
-        .append(service)
-        .append(part.empty() ? " loses requests" : " does not serve ")
-        .append(part)
-        .append(": ")
-        .append(clause_with_status(harm))
-        .append(". ")
-        .append(cause_text(found));
-    if (found.advice.empty()) {
-      facts[key]
-          .append(facts[key].ends_with(' ') ? "" : " ")
-          .append("To do: read its nodes' logs, and check their load.");
-    }
-    facts[user_error_key(key)] = found.line;
+  for (const auto& [part, harm] : judge.warnings() | std::views::take(MemberReport::kLossesMax)) {
+    const ServicePart losing{service, part};
+    report.losses[losing] = loss_report(losing, harm, errors);
   }
-  if (const auto ago = judge.lapsed_after(now))
-    facts[outage_lapse_key(service)] = std::to_string(to_ms(*ago));
+  if (const auto ago = judge.lapsed_after(now)) report.lapses[service] = reported_age(*ago);
   std::vector<std::string> bypassed;
   for (const auto& [name, node] : record.nodes.all()) {
     if (now < node->bypassed_until) bypassed.push_back(name);
-    const ProcessActivity& activity = node->activity;
+    const auto& activity = node->activity;
     if (activity.dropped_jobs > 0 && now - activity.dropped_at < std::chrono::minutes(1))
-      facts[dropped_jobs_key(name, activity.dropped_at)] = std::to_string(activity.dropped_jobs);
+      report.dropped_jobs[name] = {.found_at = activity.dropped_at, .count = activity.dropped_jobs};
   }
-  if (!bypassed.empty()) facts[bypass_key(service)] = few(bypassed);
-  std::erase_if(facts, [](const auto& fact) { return fact.second.empty(); });
-  return facts;
+  if (!bypassed.empty()) report.bypassed[service] = few(bypassed);
+  return report;
 }
 
 }  // namespace fettle::core

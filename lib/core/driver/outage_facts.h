@@ -3,14 +3,13 @@
 #pragma once
 
 #include "core/detect/outage/outage_judge.h"
+#include "core/model/member_report.h"
 #include "core/model/model.h"
 
 namespace fettle::core {
 
-/// Entries of MemberFacts::lacks, as of OutageJudge::judge(). `errors`: the service's own.
-std::map<std::string, std::string> outage_facts(const std::string& service,
-                                                const ServiceRecord& record,
-                                                const OutageJudge& judge, const Texts& errors,
-                                                Time now);
+/// As of OutageJudge::judge(). `errors`: the service's own.
+MemberReport outage_facts(const std::string& service, const ServiceRecord& record,
+                          const OutageJudge& judge, const Texts& errors, Time now);
 
 }  // namespace fettle::core

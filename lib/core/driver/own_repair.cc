@@ -302,15 +302,15 @@ std::vector<Watch> OwnRepair::watches(std::vector<Watch> assigned) const {
   return assigned;
 }
 
-Texts OwnRepair::report() const {
-  Texts texts = saved_.journal.report(self_);
+MemberReport OwnRepair::report() const {
+  MemberReport own{.own_restarts = saved_.journal.report(self_)};
   for (const FreezeState& freeze : saved_.freezes) {
-    texts[std::string(kOwnFreezeKey) + self_ + "/" + freeze.service] =
+    own.problems[{HostProblem::Kind::Freeze, freeze.service}] =
         self_ + " was frozen while it had no leader, and refuses automatic restarts until " +
         to_string(freeze.wall_until) + ". To end that, run there: fettle unfreeze" +
         (freeze.service.empty() ? "" : " --service " + freeze.service);
   }
-  return texts;
+  return own;
 }
 
 }  // namespace fettle::core

@@ -71,8 +71,8 @@ class OwnRepair {
   [[nodiscard]] const State* view() const { return engine_ ? &engine_->state() : nullptr; }
   /// Nothing: it has a leader.
   [[nodiscard]] std::optional<Duration> leaderless_for() const;
-  /// Its restarts and freezes, for MemberFacts::lacks.
-  [[nodiscard]] Texts report() const;
+  /// Its restarts and freezes.
+  [[nodiscard]] MemberReport report() const;
 
  private:
   /// Its times are of now(), which goes on across restarts of fettled.

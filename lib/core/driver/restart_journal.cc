@@ -139,10 +139,10 @@ bool RestartJournal::covers(const Task& restart, Time now, Duration led_for,
 Texts RestartJournal::report(const std::string& host) const {
   Texts texts;
   for (const auto& [unit, entry] : units) {
-    if (entry.acting || texts.size() == kReportedMax) continue;
+    if (entry.acting || texts.size() == MemberReport::kOwnRestartsMax) continue;
     std::string text = host + " had no leader, and restarted " + entry.node;
     if (entry.count > 1) text += " " + std::to_string(entry.count) + " times, last";
-    texts[std::string(kOwnRestartKey) + entry.node + "-" + std::to_string(entry.at.ms)] =
+    texts[entry.node + "-" + std::to_string(entry.at.ms)] =
         text + " at " + to_string(entry.at) + ". The cause then: " + entry.reason;
   }
   return texts;

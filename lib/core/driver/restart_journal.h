@@ -17,8 +17,6 @@ namespace fettle::core {
 struct RestartJournal {
   /// The cluster's verdict, or a canary's, may be about the old process for so long.
   static constexpr Duration kVerdictLags = std::chrono::minutes(1);
-  /// The report names so many units, because a member's facts are bounded.
-  static constexpr std::size_t kReportedMax = 16;
 
   /// The newest restart of one unit.
   struct Entry {
@@ -48,7 +46,7 @@ struct RestartJournal {
   /// host has had a leader again.
   [[nodiscard]] bool covers(const Task& restart, Time now, Duration led_for,
                             const std::vector<Opinion>& opinions) const;
-  /// For MemberFacts::lacks.
+  /// For MemberReport::own_restarts.
   [[nodiscard]] Texts report(const std::string& host) const;
 
   std::map<std::string, Entry> units;

@@ -84,9 +84,9 @@ bool may_take(const State& state, const MemberFacts& facts) {
 void record_own_restarts(Applying& ap, const MemberFacts& facts) {
   if (ap.state.level < kGateOwnRepair) return;
   const auto known = ap.state.members.find(facts.name);
-  for (const auto& [key, text] : facts.lacks) {
-    if (!key.starts_with(kOwnRestartKey)) continue;
-    if (known != ap.state.members.end() && known->second.lacks.contains(key)) continue;
+  for (const auto& [restart, text] : facts.report.own_restarts) {
+    if (known != ap.state.members.end() && known->second.report.own_restarts.contains(restart))
+      continue;
     const IncidentId id = open_service_incident(ap, kOwnService, "restarted", text, Severity::Info);
     close_service_incident(ap, id, facts.name + " has a leader again");
     queue_alert(ap,

@@ -3,15 +3,11 @@
 // keeps it in its timeline. No rule depends on it.
 #pragma once
 
-#include <cstdint>
 #include <string>
 
 #include "core/state/applying.h"
 
 namespace fettle::core {
-
-/// The report's key in MemberFacts::lacks. Its value is the number of jobs.
-std::string dropped_jobs_key(const std::string& node, Time at);
 
 /// Before the member's new facts replace its old ones.
 void record_dropped_jobs(Applying& ap, const MemberFacts& facts);

@@ -1,7 +1,6 @@
 #include "core/health/outage_reports.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 
@@ -26,30 +25,36 @@ std::vector<const DirectorView*> balancer_problems(const State& state, const std
   return problems;
 }
 
-/// Of the milliseconds that live members report under this key.
-Duration longest_reported(const State& state, const std::string& key) {
-  constexpr std::uint32_t kAgeMsMax = 24 * 3600 * 1000;
-  std::uint32_t longest = 0;
+/// The longest time that `read` finds in the report of a live member; zero: it finds none.
+template <typename Read>
+Duration longest_reported(const State& state, Read read) {
+  std::chrono::milliseconds longest{0};
   for (const auto& [name, facts] : state.members) {
-    const auto age = facts.lacks.find(key);
-    if (age == facts.lacks.end() || !is_live(state, name)) continue;
-    std::uint32_t ms = 0;
-    std::from_chars(age->second.data(), age->second.data() + age->second.size(), ms);
-    longest = std::max(longest, std::min(ms, kAgeMsMax));
+    const std::optional<std::chrono::milliseconds> length = read(facts.report);
+    if (length && is_live(state, name)) longest = std::max(longest, *length);
   }
-  return std::chrono::milliseconds(longest);
+  return std::min(longest, MemberReport::kAgeMax);
+}
+
+/// The first text that `read` finds in the report of a live member; empty: it finds none.
+template <typename Read>
+std::string first_reported(const State& state, Read read) {
+  for (const auto& [name, facts] : state.members) {
+    const std::string* text = read(facts.report);
+    if (text != nullptr && !text->empty() && is_live(state, name)) return *text;
+  }
+  return "";
 }
 
 }  // namespace
 
 std::string reported_outage(const State& state, const std::string& service) {
   if (state.level < kGateOutage) return "";
-  const std::string key = outage_key(service);
   std::map<std::string, std::string> reports;  // by member
   for (const auto& [name, facts] : state.members) {
-    const auto report = facts.lacks.find(key);
-    if (report != facts.lacks.end() && is_live(state, name) && !is_host_quiet(state, name))
-      reports[name] = report->second;
+    const OutageReport* outage = find_entry(facts.report.outages, service);
+    if (outage != nullptr && is_live(state, name) && !is_host_quiet(state, name))
+      reports[name] = outage->clause;
   }
   const ServiceSpec* spec = reports.empty() ? nullptr : find_service(state.spec, service);
   if (spec == nullptr) return "";
@@ -69,12 +74,18 @@ std::string reported_outage(const State& state, const std::string& service) {
 
 Duration reported_outage_age(const State& state, const std::string& service) {
   if (reported_outage(state, service).empty()) return Duration{0};
-  return longest_reported(state, outage_age_key(service));
+  return longest_reported(state, [&](const MemberReport& report) {
+    const OutageReport* outage = find_entry(report.outages, service);
+    return outage == nullptr ? std::nullopt : outage->age;
+  });
 }
 
 Duration reported_lapse(const State& state, const std::string& service) {
   if (state.level < kGateLapsedOutages) return Duration{0};
-  return longest_reported(state, outage_lapse_key(service));
+  return longest_reported(state, [&](const MemberReport& report) {
+    const auto* ago = find_entry(report.lapses, service);
+    return ago == nullptr ? std::nullopt : std::optional(*ago);
+  });
 }
 
 bool is_balancer_down(const State& state, const DirectorView& view) {
@@ -99,16 +110,30 @@ Verdict shown_verdict(const State& state, const std::string& service) {
   return away && verdict == Verdict::Healthy ? Verdict::Unknown : verdict;
 }
 
-std::string reported_fact(const State& state, const std::string& key) {
-  for (const auto& [name, facts] : state.members) {
-    const auto fact = facts.lacks.find(key);
-    if (fact != facts.lacks.end() && is_live(state, name)) return fact->second;
-  }
-  return "";
+std::string reported_outage_advice(const State& state, const std::string& service) {
+  return first_reported(state, [&](const MemberReport& report) {
+    const OutageReport* outage = find_entry(report.outages, service);
+    return outage == nullptr ? nullptr : &outage->advice;
+  });
 }
 
-std::string reported_outage_advice(const State& state, const std::string& service) {
-  return reported_fact(state, outage_advice_key(service));
+std::string reported_outage_error(const State& state, const std::string& service) {
+  return first_reported(state, [&](const MemberReport& report) {
+    const OutageReport* outage = find_entry(report.outages, service);
+    return outage == nullptr ? nullptr : &outage->user_error;
+  });
+}
+
+std::string reported_loss_error(const State& state, const ServicePart& losing) {
+  return first_reported(state, [&](const MemberReport& report) {
+    const LossReport* loss = find_entry(report.losses, losing);
+    return loss == nullptr ? nullptr : &loss->user_error;
+  });
+}
+
+std::string reported_bypass(const State& state, const std::string& service) {
+  return first_reported(
+      state, [&](const MemberReport& report) { return find_entry(report.bypassed, service); });
 }
 
 }  // namespace fettle::core

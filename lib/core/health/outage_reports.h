@@ -8,36 +8,15 @@
 
 namespace fettle::core {
 
-/// The report's key in MemberFacts::lacks. A member's facts travel in its hello, which can get no
-/// new field.
-inline std::string outage_key(const std::string& service) { return "outage/" + service; }
-/// Beside it: for how many milliseconds the outage had lasted when the member found it.
-inline std::string outage_age_key(const std::string& service) { return "outage-age/" + service; }
-
-/// Beside it: sentences on why users wait, and what an operator can do.
-inline std::string outage_advice_key(const std::string& service) {
-  return "outage-advice/" + service;
-}
-
-/// Just after an outage has lapsed for lack of users: how many milliseconds ago its last
-/// failure then was.
-inline std::string outage_lapse_key(const std::string& service) {
-  return "outage-lapse/" + service;
-}
-
-/// Those sentences; empty: no member has any.
+/// OutageReport::advice of a live member; empty: none has any.
 std::string reported_outage_advice(const State& state, const std::string& service);
 
-inline constexpr const char* kLossesKey = "losses/";
-/// Followed by the name of a part of the service, if only that fails: the text of a warning.
-inline std::string losses_key(const std::string& service) { return kLossesKey + service + "/"; }
-/// Beside an outage's or a warning's key: the commonest error of users.
-inline std::string user_error_key(const std::string& key) { return "user-error/" + key; }
-/// The nodes that clients reach without the load balancer.
-inline std::string bypass_key(const std::string& service) { return "bypass/" + service; }
+/// The commonest error of users in the outage, or in the losses of a part; empty: none is known.
+std::string reported_outage_error(const State& state, const std::string& service);
+std::string reported_loss_error(const State& state, const ServicePart& losing);
 
-/// What a live member reports under this key; empty: nothing.
-std::string reported_fact(const State& state, const std::string& key);
+/// The nodes that clients reach without the load balancer, in words; empty: none.
+std::string reported_bypass(const State& state, const std::string& service);
 
 /// What users suffer, as a clause; empty: no outage is reported. The host of one load balancer
 /// decides alone. Without a load balancer it takes most of the members that probe the service.

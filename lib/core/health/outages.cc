@@ -14,22 +14,21 @@
 #include "core/model/spec/gateway_watch.h"
 #include "core/state/in_place.h"
 #include "core/state/maintained_hosts.h"
+#include "core/state/report_codec.h"
 #include "core/state/run_facts.h"
 
 namespace fettle::core {
 namespace {
 
-/// By key. Only the host of a load balancer sees requests.
+/// The texts, by part. Only the host of a load balancer sees requests.
 Texts reported_losses(const State& state, const ServiceSpec& service) {
-  const std::string prefix = losses_key(service.name);
   Texts found;
   for (const std::string& host : director_hosts(state, service)) {
     if (!state.members.contains(host) || !is_live(state, host) || is_host_quiet(state, host))
       continue;
-    const auto& facts = state.members.at(host).lacks;
-    for (auto one = facts.lower_bound(prefix); one != facts.end() && one->first.starts_with(prefix);
-         ++one)
-      found.insert(*one);
+    for (const auto& [losing, loss] : state.members.at(host).report.losses) {
+      if (losing.service == service.name) found.emplace(losing.part, loss.text);
+    }
   }
   return found;
 }
@@ -43,8 +42,7 @@ bool has_alert_in_traffic(const State& state, const ServiceSpec& service) {
 }
 
 /// It is as private as a line of a serving node's log.
-void keep_user_error(State& state, IncidentId id, const std::string& key) {
-  const std::string line = reported_fact(state, user_error_key(key));
+void keep_user_error(State& state, IncidentId id, const std::string& line) {
   if (line.empty() || std::as_const(state.incidents).at(id).diagnosis.line == line) return;
   state.incidents.at(id).diagnosis = {.source = Diagnosis::Source::ServingLog, .line = line};
   keep_evidence(state, id, "", {{"error", line + "\n"}});
@@ -108,24 +106,24 @@ void update_losses(Applying& ap, const std::string& service) {
   const Incident* outage = open_outage(state, service);
   const bool is_down = outage != nullptr && outage->verdict == Verdict::Down;
   if (is_down && state.level < kGateDiagnosis)
-    keep_user_error(state, outage->id, outage_key(service));
+    keep_user_error(state, outage->id, reported_outage_error(state, service));
   const Texts reported = reported_losses(state, *ap.service(service));
   auto next = state.troubles.lower_bound({.trouble = Trouble::Losses, .service = service});
   while (next != state.troubles.end()) {
     const Concern about = (next++)->first;
     if (about.trouble != Trouble::Losses || about.service != service) break;
-    if (reported.contains(about.thing)) continue;
-    const std::string part = about.thing.substr(losses_key(service).size());
+    const std::string part = service_part_of(about).part;
+    if (reported.contains(part)) continue;
     close_trouble(ap, about,
                   service + " has stopped losing requests" + (part.empty() ? "" : " for " + part));
   }
   if (reported.empty() || is_down || is_watch_off(state, service, false) ||
       has_alert_in_traffic(state, *ap.service(service)))
     return;
-  for (const auto& [key, text] : reported) {
-    const Concern about{.trouble = Trouble::Losses, .service = service, .thing = key};
+  for (const auto& [part, text] : reported) {
+    const Concern about = about_losses({service, part});
     open_trouble(ap, about, text);
-    keep_user_error(state, state.troubles.at(about), key);
+    keep_user_error(state, state.troubles.at(about), reported_loss_error(state, {service, part}));
   }
 }
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "core/health/outage_reports.h"
-
 namespace fettle::core {
 namespace {
 
@@ -53,8 +51,9 @@ void remove_users_text(State& state) {
     for (auto& [service, view] : views) view.deaths.clear();
   }
   for (auto& [name, member] : state.members) {
-    std::erase_if(member.lacks,
-                  [](const auto& fact) { return fact.first.starts_with(user_error_key("")); });
+    for (auto& [service, outage] : member.report.outages) outage.user_error.clear();
+    for (auto& [losing, loss] : member.report.losses) loss.user_error.clear();
+    member.report.unknown.clear();
   }
 }
 

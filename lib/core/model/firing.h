@@ -39,7 +39,4 @@ void fields(Archive& ar, Firing& v) {
   ar(v.at, v.reason, v.values);
 }
 
-/// The key in MemberFacts::lacks of a trigger that a member cannot evaluate begins so.
-inline constexpr const char* kTriggerKey = "trigger/";
-
 }  // namespace fettle::core

@@ -231,12 +231,6 @@ void fields(Archive& ar, Opinion& v) {
   since(ar, kGateTriggers, v.firings);
 }
 
-/// The key in MemberFacts::lacks of a warning that a node is slow; without a node, that all are.
-inline constexpr std::string_view kSlowKey = "slow/";
-inline std::string slow_key(const std::string& service, const std::string& node) {
-  return std::string(kSlowKey) + service + "/" + node;
-}
-
 /// False: requests of its users go well all the same.
 constexpr bool users_can_tell(Outcome fault) {
   return fault != Outcome::Nonsense && fault != Outcome::WrongModel && fault != Outcome::Asleep &&

@@ -2,8 +2,6 @@
 // engine (repair/slow_restart.h) share.
 #pragma once
 
-#include <string>
-
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -13,8 +11,5 @@ inline constexpr double kSlowRestartsAt = 5;
 inline constexpr Duration kSlowRestartsAfter = std::chrono::minutes(2);
 /// The least time between two such restarts of one node.
 inline constexpr Duration kSlowRestartEvery = std::chrono::hours(24);
-
-/// The key in MemberFacts::lacks by which the node's host asks for it. Its value says why.
-inline std::string slow_restart_key(const std::string& node) { return "restart/" + node; }
 
 }  // namespace fettle::core

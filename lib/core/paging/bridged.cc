@@ -14,7 +14,7 @@ namespace {
 
 bool may_be_bridged(const State& state, const Incident& outage) {
   const ServiceSpec* service = find_service(state.spec, outage.service);
-  if (state.level >= kGateOutageWatch && !reported_fact(state, bypass_key(outage.service)).empty())
+  if (state.level >= kGateOutageWatch && !reported_bypass(state, outage.service).empty())
     return false;
   return state.level >= kGateOneStory && service != nullptr && service->quiet_crashes &&
          service->traffic.kind == kGatewayKind && !outage.page && !outage.planned &&

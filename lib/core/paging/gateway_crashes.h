@@ -2,7 +2,6 @@
 // a resolved incident and a notice. A gateway that stays away is an outage instead. Pure.
 #pragma once
 
-#include "core/model/gateway/crash_key.h"
 #include "core/state/applying.h"
 
 namespace fettle::core {

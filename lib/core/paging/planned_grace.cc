@@ -5,28 +5,28 @@
 #include "core/health/incidents.h"
 #include "core/health/outages.h"
 #include "core/health/planned_stops.h"
-#include "core/repair/at_hand.h"
 #include "core/repair/limits.h"
 #include "core/repair/parts.h"
 #include "core/state/maintained_hosts.h"
+#include "core/state/report_codec.h"
 
 namespace fettle::core {
 namespace {
 
 /// The member could not restart the node's container, because that or its runtime is not there.
-bool lacks_stopped_container(const State& state, const std::string& thing) {
+bool lacks_stopped_container(const State& state, const Concern& about) {
   return std::ranges::any_of(state.nodes, [&](const auto& entry) {
     const bool is_planned = is_planned_stop(entry.second) || is_on_quiet_host(state, entry.first);
     const NodeSpec* spec = is_planned ? spec_of(state, entry.first) : nullptr;
     return spec != nullptr && std::ranges::any_of(parts_of(*spec), [&](const PartSpec& part) {
-             return container_key(part.host, part.unit) == thing;
+             return about_problem(part.host, {HostProblem::Kind::Container, part.unit}) == about;
            });
   });
 }
 
 Time grace_of_trouble(const State& state, const Concern& about, const Incident& incident) {
   if (about.trouble == Trouble::Lacks) {
-    return lacks_stopped_container(state, about.thing) ? kNever : Time{};
+    return lacks_stopped_container(state, about) ? kNever : Time{};
   }
   const auto node = state.nodes.find(about.node);
   const bool has_node = node != state.nodes.end();

@@ -18,7 +18,7 @@ namespace {
 /// The gateway holds requests only while it expects the node back.
 bool requests_are_held(const State& state, const ServiceSpec& service) {
   return service.traffic.kind == kGatewayKind && gateway_watch(state, service).recovering &&
-         reported_fact(state, bypass_key(service.name)).empty();
+         reported_bypass(state, service.name).empty();
 }
 
 std::string only_node_sentence(const State& state, const NodeSpec& spec) {

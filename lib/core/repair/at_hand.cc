@@ -3,19 +3,18 @@
 #include <algorithm>
 #include <set>
 
-#include "core/cluster/member_keys.h"
 #include "core/health/assignment.h"
 #include "core/health/liveness.h"
 #include "core/health/troubles.h"
 #include "core/model/allow.h"
 #include "core/model/unit_name.h"
-#include "core/repair/next/without_leader.h"
 #include "core/repair/parts.h"
 #include "core/repair/refusals.h"
 #include "core/repair/restarts.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/start_obstacles.h"
 #include "core/repair/unwatched_units.h"
+#include "core/state/report_codec.h"
 
 namespace fettle::core {
 namespace {
@@ -36,14 +35,15 @@ bool may_come_to(const State& state, const StepSpec& step, const std::string& me
   return node != nullptr && runs_on(*node, member);
 }
 
-/// As MemberFacts::lacks names them.
-std::set<std::string> things_of(const NeededThings& needed) {
-  std::set<std::string> things;
-  for (const ReceiverSpec& receiver : needed.receivers) things.insert("receiver/" + receiver.name);
-  for (const std::string& program : needed.programs) things.insert("program" + program);
-  for (const std::string& secret : needed.secrets) things.insert("secret/" + secret);
-  for (const std::string& file : needed.files) things.insert("file" + file);
-  for (const std::string& zone : needed.zones) things.insert("zone/" + zone);
+/// The problems that a member would have without these things.
+std::set<HostProblem> things_of(const NeededThings& needed) {
+  using enum HostProblem::Kind;
+  std::set<HostProblem> things;
+  for (const ReceiverSpec& receiver : needed.receivers) things.insert({Receiver, receiver.name});
+  for (const std::string& program : needed.programs) things.insert({Program, program});
+  for (const std::string& secret : needed.secrets) things.insert({Secret, secret});
+  for (const std::string& file : needed.files) things.insert({File, file});
+  for (const std::string& zone : needed.zones) things.insert({TimeZone, zone});
   return things;
 }
 
@@ -60,13 +60,13 @@ void add_restart_programs(const State& state, const std::string& member,
 }
 
 /// Level 1 has no containers.
-void add_containers(const State& state, const std::string& member, std::set<std::string>& things) {
+void add_containers(const State& state, const std::string& member, std::set<HostProblem>& things) {
   for (const ServiceSpec& service : state.spec.services) {
     for (const NodeSpec& node : service.nodes) {
       if (!runs_on(node, member)) continue;
       for (const PartSpec& part : parts_of(node)) {
         if (part.host != member || !is_container(part.unit)) continue;
-        things.insert(container_key(member, part.unit));
+        things.insert({HostProblem::Kind::Container, part.unit});
       }
     }
   }
@@ -110,34 +110,64 @@ void add_forbidden_units(const State& state, Lacks& lacks) {
   }
 }
 
+/// Whether the cluster opens an incident for a problem that needs no look at the spec. That of an
+/// unwatched unit is opened by update_host_troubles().
+bool always_matters(const State& state, HostProblem::Kind kind) {
+  using enum HostProblem::Kind;
+  return kind == Behind || kind == Certificate ||
+         (kind == Disk && state.level >= kGateHostReports) ||
+         (kind == OpenPorts && state.level >= kGateClosedPorts) ||
+         (kind == Freeze && state.level >= kGateOwnRepair) ||
+         (kind == Trigger && state.level >= kGateTriggers);
+}
+
+void add_problems(const State& state, const MemberFacts& member, Lacks& lacks) {
+  if (member.report.problems.empty()) return;
+  std::set<HostProblem> needed = things_of(needed_at(state, member.name));
+  add_containers(state, member.name, needed);
+  for (const auto& [problem, why] : member.report.problems) {
+    if (needed.contains(problem) || always_matters(state, problem.kind))
+      lacks[about_problem(member.name, problem)].push_back(why);
+  }
+}
+
+void add_slowness(const State& state, const MemberFacts& member, Lacks& lacks) {
+  if (state.level < kGateRequestJudge || !is_live(state, member.name)) return;
+  for (const auto& [slow, text] : member.report.slow)
+    lacks[about_slowness(slow)].push_back(slow_warning(state, slow, text));
+}
+
 /// A member's disk, its start obstacles and its unwatched units each keep one incident while their
 /// texts change, so that a turn for the worse is not announced as solved.
 void update_host_troubles(Applying& ap, const MemberFacts& member, Lacks& lacks) {
-  const auto keep = [&](const std::string& thing, const std::string& text, Severity severity) {
-    const Concern about{.trouble = Trouble::Lacks, .thing = thing};
+  const auto keep = [&](const Concern& about, const std::string& text, Severity severity) {
     lacks[about] = {text};
     open_trouble(ap, about, text, severity);
     update_trouble(ap, about, text, severity);
   };
-  if (const auto disk = member.lacks.find(disk_key(member.name)); disk != member.lacks.end()) {
-    const bool full = member.lacks.contains(full_disk_key(member.name));
-    keep(disk->first, disk->second, full ? Severity::Critical : Severity::Warning);
+  const HostProblem disk{HostProblem::Kind::Disk};
+  if (const std::string* text = find_entry(member.report.problems, disk)) {
+    const bool is_full = !member.report.full_disk.empty();
+    keep(about_problem(member.name, disk), *text, is_full ? Severity::Critical : Severity::Warning);
   }
-  for (const auto& [thing, text] : member.lacks) {
-    if (ap.state.level >= kGateUnwatchedUnits && thing.starts_with(kUnwatchedKey))
-      keep(thing, text, Severity::Critical);
+  for (const auto& [problem, text] : member.report.problems) {
+    if (ap.state.level >= kGateUnwatchedUnits && problem.kind == HostProblem::Kind::Unwatched)
+      keep(about_problem(member.name, problem), text, Severity::Critical);
   }
   const std::string obstacles = start_obstacle_alert(ap.state, member);
-  if (!obstacles.empty()) keep("obstacles/" + member.name, obstacles, Severity::Warning);
+  if (obstacles.empty()) return;
+  keep({.trouble = Trouble::Lacks, .thing = "obstacles/" + member.name}, obstacles,
+       Severity::Warning);
 }
 
 /// The text of a host's trouble ends with what Fettle does meanwhile, which is over then.
 std::string solved_text(const State& state, const Concern& about) {
-  if (about.thing.starts_with(kUnwatchedKey))
-    return about.thing.substr(about.thing.rfind('/') + 1) + " runs with Fettle again";
+  const std::optional<HostProblem> problem = problem_of(about);
+  if (problem && problem->kind == HostProblem::Kind::Unwatched)
+    return problem->name + " runs with Fettle again";
   const std::string text = words_of(state, about);
   const bool of_host =
-      about.thing.starts_with(disk_key("")) || about.thing.starts_with("obstacles/");
+      problem == HostProblem{HostProblem::Kind::Disk} || about.thing.starts_with("obstacles/");
   return "Solved: " + (of_host ? text.substr(0, text.rfind(". Fettle ")) : text);
 }
 
@@ -190,23 +220,8 @@ void tell_lacks(Applying& ap) {
   for (const auto& [what, why] : foreseen_refusals(ap.state))
     lacks[{.trouble = Trouble::Lacks, .thing = "allow/" + what}].push_back(why);
   for (const auto& [name, facts] : ap.state.members) {
-    if (facts.lacks.empty()) continue;
-    std::set<std::string> needed = things_of(needed_at(ap.state, name));
-    add_containers(ap.state, name, needed);
-    for (const auto& [thing, why] : facts.lacks) {
-      const bool disk = ap.state.level >= kGateHostReports && thing == disk_key(name);
-      const bool ports = ap.state.level >= kGateClosedPorts && thing == open_ports_key(name);
-      const bool matters = ports || needed.contains(thing) || thing == behind_key(name) ||
-                           thing == certificate_key(name) || disk ||
-                           (ap.state.level >= kGateOwnRepair && thing.starts_with(kOwnFreezeKey)) ||
-                           (ap.state.level >= kGateTriggers && thing.starts_with(kTriggerKey));
-      if (matters) lacks[{.trouble = Trouble::Lacks, .thing = thing}].push_back(why);
-      if (ap.state.level >= kGateRequestJudge && thing.starts_with(kSlowKey) &&
-          is_live(ap.state, name)) {
-        lacks[{.trouble = Trouble::Slow, .thing = thing}].push_back(
-            slow_warning(ap.state, thing, why));
-      }
-    }
+    add_problems(ap.state, facts, lacks);
+    add_slowness(ap.state, facts, lacks);
     if (ap.state.level >= kGateStartObstacles) update_host_troubles(ap, facts, lacks);
   }
   std::vector<Concern> over, recovered;
@@ -233,7 +248,8 @@ void tell_lacks(Applying& ap) {
         now != lacks.end() && std::ranges::find(now->second, said) != now->second.end();
     if (!same) over.push_back(about);
   }
-  for (const Concern& about : recovered) close_trouble(ap, about, end_of_slow_warning(about.thing));
+  for (const Concern& about : recovered)
+    close_trouble(ap, about, end_of_slow_warning(service_part_of(about)));
   for (const Concern& about : over) close_trouble(ap, about, solved_text(ap.state, about));
   for (const auto& [about, said] : lacks) open_trouble(ap, about, said.front());
 }

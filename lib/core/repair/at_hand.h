@@ -19,19 +19,9 @@ struct NeededThings {
   std::vector<std::string> zones;     // locations of maintenance windows; for who may lead
 };
 NeededThings needed_at(const State& state, const std::string& member);
-/// What a member lacks that is behind with its looks (core/detect/behind.h).
-inline std::string behind_key(const std::string& member) { return "time/" + member; }
-/// What a member lacks that does not find this container as the spec has it.
-inline std::string container_key(const std::string& member, const std::string& unit) {
-  return unit + "@" + member;
-}
-/// What a member lacks whose data directory is on a disk that is nearly full or read-only.
-inline std::string disk_key(const std::string& member) { return "disk/" + member; }
-/// What a member lacks that cannot close the ports of its moved engines.
-inline std::string open_ports_key(const std::string& member) { return "firewall/" + member; }
 
-/// Opens and closes the incidents by what the members lack now (MemberFacts::lacks), as far as the
-/// spec has them need it.
+/// Opens and closes the incidents of the problems and the slowness that members report now. A
+/// missing thing counts only if the spec has that member need it.
 void tell_lacks(Applying& ap);
 
 }  // namespace fettle::core

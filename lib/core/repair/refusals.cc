@@ -30,8 +30,9 @@ std::string correction_of(const State& state, const NodeSpec& node, const StepSp
     const auto& [word, value] = *missing;
     return ", or add " + value + " to allow." + word + " on " + host->first;
   }
-  const auto lack = host->second.lacks.find("program" + uses);
-  return lack == host->second.lacks.end() ? "" : " (" + host->first + " " + lack->second + ")";
+  const std::string* lack =
+      find_entry(host->second.report.problems, {HostProblem::Kind::Program, uses});
+  return lack == nullptr ? "" : " (" + host->first + " " + *lack + ")";
 }
 
 }  // namespace

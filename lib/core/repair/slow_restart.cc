@@ -12,6 +12,7 @@
 #include "core/repair/restarts.h"
 #include "core/repair/runs.h"
 #include "core/repair/stops/may_stop.h"
+#include "core/state/report_codec.h"
 #include "core/state/run_facts.h"
 #include "core/state/time_words.h"
 
@@ -19,24 +20,23 @@ namespace fettle::core {
 namespace slow_restart {
 namespace {
 
-/// What the node's host reports under this key; null: nothing.
-const std::string* host_report(const State& state, const std::string& name,
-                               const std::string& key) {
+/// The report of the node's host; null: that is no live member.
+const MemberReport* host_report(const State& state, const std::string& name) {
   const NodeSpec* spec = spec_of(state, name);
   if (spec == nullptr || !state.members.contains(spec->host) || !is_live(state, spec->host)) {
     return nullptr;
   }
-  const auto& reports = state.members.at(spec->host).lacks;
-  const auto report = reports.find(key);
-  return report == reports.end() ? nullptr : &report->second;
+  return &state.members.at(spec->host).report;
+}
+
+/// Null: the node's host asks for no restart.
+const RestartRequest* requested(const State& state, const std::string& name) {
+  const MemberReport* report = host_report(state, name);
+  return report == nullptr ? nullptr : find_entry(report->restarts, name);
 }
 
 const Run* open_run(const State& state, const NodeState& node) {
   return state.open.contains(node.slow_restart) ? &state.runs.at(node.slow_restart) : nullptr;
-}
-
-Concern warning_about(const NodeState& node, const std::string& name) {
-  return {.trouble = Trouble::Slow, .thing = slow_key(node.service, name)};
 }
 
 /// Why the spec or the host's allow-list offers no such restart of this node.
@@ -68,7 +68,7 @@ std::optional<Hold> used_up(const State& state, const std::string& name) {
   if (!node.slow_restart_at) return std::nullopt;
   const Time at = *node.slow_restart_at;
   const auto is_older = [&](IncidentId id) { return state.incidents.at(id).opened <= at; };
-  const auto warning = state.troubles.find(warning_about(node, name));
+  const auto warning = state.troubles.find(about_slowness({node.service, name}));
   const bool lasts = (warning != state.troubles.end() && is_older(warning->second)) ||
                      (node.incident && is_older(*node.incident));
   if (lasts) return Hold{.reason = "it has had its one restart for this"};
@@ -150,10 +150,12 @@ void begin(Applying& ap, const std::string& name, const std::string& why) {
 }
 
 void update_warning(Applying& ap, const std::string& name) {
-  const Concern about = warning_about(std::as_const(ap.state).nodes.at(name), name);
-  if (!ap.state.troubles.contains(about)) return;
-  if (const std::string* text = host_report(ap.state, name, about.thing)) {
-    keep_warning(ap, about, slow_warning(ap.state, about.thing, *text));
+  const ServicePart slow{std::as_const(ap.state).nodes.at(name).service, name};
+  const Concern about = about_slowness(slow);
+  const MemberReport* report = host_report(ap.state, name);
+  if (report == nullptr || !ap.state.troubles.contains(about)) return;
+  if (const std::string* text = find_entry(report->slow, slow)) {
+    keep_warning(ap, about, slow_warning(ap.state, slow, *text));
   }
 }
 
@@ -174,7 +176,7 @@ void withdraw_slow_restart(Applying& ap, const std::string& name) {
   if (std::ranges::any_of(run->steps, has_stopped)) return;
   const auto hold = slow_restart::hold_in_unit(state, request_of(state, *run, Moment::Review));
   const bool needed = slow_restart::still_responds(state.nodes.at(name)) &&
-                      slow_restart::host_report(state, name, slow_restart_key(name)) != nullptr;
+                      slow_restart::requested(state, name) != nullptr;
   if (needed && !hold) return;
   for (const std::string& node : slow_restart::unit_of(state, name)) {
     ap.state.nodes.at(node).slow_restart_at.reset();
@@ -185,15 +187,15 @@ void withdraw_slow_restart(Applying& ap, const std::string& name) {
 void consider_slow_restart(Applying& ap, const std::string& name) {
   const State& state = ap.state;
   if (state.level < kGateRestartInPlace) return;
-  const std::string* why = slow_restart::host_report(state, name, slow_restart_key(name));
-  if (why != nullptr && slow_restart::still_responds(state.nodes.at(name))) {
+  const RestartRequest* request = slow_restart::requested(state, name);
+  if (request != nullptr && slow_restart::still_responds(state.nodes.at(name))) {
     const auto hold = slow_restart::why_not(state, name);
     if (hold || slow_restart::must_wait(state, name)) {
       NodeState& node = ap.state.nodes.at(name);
       node.waits = true;
       if (hold) node.weigh_at = std::min(node.weigh_at, hold->until);
     } else {
-      slow_restart::begin(ap, name, *why);
+      slow_restart::begin(ap, name, request->text);
     }
   }
   slow_restart::update_warning(ap, name);
@@ -214,18 +216,14 @@ std::string slow_restart_outlook(const State& state, const std::string& name) {
   return "No restart is due. To do: check its load and its log.";
 }
 
-std::string slow_warning(const State& state, const std::string& key, const std::string& text) {
-  const std::string name = key.substr(key.rfind('/') + 1);
-  if (state.level < kGateRestartInPlace || !state.nodes.contains(name)) return text;
-  return text + ". " + slow_restart_outlook(state, name);
+std::string slow_warning(const State& state, const ServicePart& slow, const std::string& text) {
+  if (state.level < kGateRestartInPlace || !state.nodes.contains(slow.part)) return text;
+  return text + ". " + slow_restart_outlook(state, slow.part);
 }
 
-std::string end_of_slow_warning(const std::string& key) {
-  const std::string path = key.substr(kSlowKey.size());
-  const std::size_t slash = path.find('/');
-  return (path.ends_with('/')
-              ? "not every node of " + path.substr(0, slash) + " is reported as slow any more"
-              : path.substr(slash + 1) + " is no longer reported as slow");
+std::string end_of_slow_warning(const ServicePart& slow) {
+  return slow.part.empty() ? "not every node of " + slow.service + " is reported as slow any more"
+                           : slow.part + " is no longer reported as slow";
 }
 
 }  // namespace fettle::core

@@ -1,5 +1,5 @@
 // The one planned restart of a node that still responds, but far too slowly, from the CPU, or only
-// with 503. The node's host has the evidence and asks for it (model/slow_limits.h). It runs as
+// with 503. The node's host has the evidence and asks for it (MemberReport::restarts). It runs as
 // `fettle restart` does, with the same limits. Steps of apply().
 #pragma once
 
@@ -19,8 +19,8 @@ bool is_slow_restart(const State& state, const Run& run);
 
 /// For an alert about such a node: whether Fettle restarts it, or what an operator can do.
 std::string slow_restart_outlook(const State& state, const std::string& node);
-/// A member's warning under a slow_key(), with the outlook if it is about one node.
-std::string slow_warning(const State& state, const std::string& key, const std::string& text);
-std::string end_of_slow_warning(const std::string& key);
+/// A member's warning in MemberReport::slow, with the outlook if it is about one node.
+std::string slow_warning(const State& state, const ServicePart& slow, const std::string& text);
+std::string end_of_slow_warning(const ServicePart& slow);
 
 }  // namespace fettle::core

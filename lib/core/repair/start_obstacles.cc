@@ -15,11 +15,10 @@ std::optional<std::string> start_obstacle(const State& state, const std::string&
   for (const PartSpec& part : parts_of(*spec)) {
     const auto host = state.members.find(part.host);
     if (host == state.members.end()) continue;
-    for (const std::string& key : {start_obstacle_key(node), full_disk_key(part.host)}) {
-      const auto found = host->second.lacks.find(key);
-      if (found == host->second.lacks.end()) continue;
-      return node + " might not start again: " + found->second;
-    }
+    const MemberReport& report = host->second.report;
+    const std::string* obstacle = find_entry(report.start_obstacles, node);
+    if (obstacle == nullptr && !report.full_disk.empty()) obstacle = &report.full_disk;
+    if (obstacle != nullptr) return node + " might not start again: " + *obstacle;
   }
   return std::nullopt;
 }
@@ -34,11 +33,9 @@ std::optional<std::string> start_obstacle(const State& state, const Run& run) {
 
 std::string start_obstacle_alert(const State& state, const MemberFacts& member) {
   constexpr std::size_t kObstaclesShownMax = 3;
-  const std::string prefix = start_obstacle_key("");
   std::map<std::string, std::vector<std::string>> nodes;  // by obstacle
-  for (const auto& [key, obstacle] : member.lacks) {
-    if (!key.starts_with(prefix)) continue;
-    const NodeSpec* node = spec_of(state, key.substr(prefix.size()));
+  for (const auto& [name, obstacle] : member.report.start_obstacles) {
+    const NodeSpec* node = spec_of(state, name);
     if (node != nullptr && runs_on(*node, member.name)) nodes[obstacle].push_back(node->name);
   }
   if (nodes.empty()) return "";

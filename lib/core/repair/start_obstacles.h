@@ -1,5 +1,5 @@
 // Start obstacles: what would keep a running node from starting again, such as an updated driver or
-// a deleted model. Hosts report them in MemberFacts::lacks. No planned restart or drill stops such
+// a deleted model. Hosts name them in their MemberReport. No planned restart or drill stops such
 // a node. Pure.
 #pragma once
 
@@ -9,11 +9,6 @@
 #include "core/state/state.h"
 
 namespace fettle::core {
-
-/// The key of a node's obstacle. Its value is a clause: `the model /srv/a.gguf is missing`.
-inline std::string start_obstacle_key(const std::string& node) { return "start/" + node; }
-/// The key that a member reports while the disk of its data directory is full.
-inline std::string full_disk_key(const std::string& member) { return "full/" + member; }
 
 /// `chat-a might not start again: …`. Nothing: no obstacle is known, or the node is down and so has
 /// nothing to lose.

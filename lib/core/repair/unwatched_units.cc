@@ -7,8 +7,7 @@ namespace fettle::core {
 const std::string* why_unwatched(const State& state, const NodeSpec& node) {
   const auto host = state.members.find(node.host);
   if (state.level < kGateUnwatchedUnits || host == state.members.end()) return nullptr;
-  const auto found = host->second.lacks.find(unwatched_key(node.host, node.unit));
-  return found == host->second.lacks.end() ? nullptr : &found->second;
+  return find_entry(host->second.report.problems, {HostProblem::Kind::Unwatched, node.unit});
 }
 
 void follow_unwatched_units(Applying& ap) {

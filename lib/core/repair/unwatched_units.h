@@ -1,6 +1,6 @@
 // Unwatched units: a unit of `setup --in-place` runs without Fettle if Fettle could not take its
 // address at its start. Its engine then is not at the node's address, so no probe says anything
-// about it. The host reports such a unit in MemberFacts::lacks, and its node is in maintenance for
+// about it. The host reports such a unit as a HostProblem, and its node is in maintenance for
 // as long. Steps of apply().
 #pragma once
 
@@ -13,12 +13,6 @@ namespace fettle::core {
 /// On the unit's host: a file UNIT.unwatched there has the cause, in sentences.
 inline constexpr const char* kUnitStartsFolder = "/run/fettle-units";
 inline constexpr const char* kUnwatchedEnding = ".unwatched";
-
-inline constexpr const char* kUnwatchedKey = "unwatched/";
-/// Its value is the text of the alert.
-inline std::string unwatched_key(const std::string& member, const std::string& unit) {
-  return kUnwatchedKey + member + "/" + unit;
-}
 
 /// What the node's host says of that. Null: the node is watched.
 const std::string* why_unwatched(const State& state, const NodeSpec& node);

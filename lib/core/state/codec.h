@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "core/state/command.h"
+#include "core/state/report_codec.h"
 #include "core/state/state.h"
 
 namespace fettle::core {
@@ -13,8 +14,10 @@ std::string beyond_level(std::uint32_t level, std::uint32_t supported);
 
 template <typename Archive>
 void fields(Archive& ar, MemberFacts& v) {
+  Texts report = encode_report(v.report, v.name);
   ar(v.name, v.zone, v.incarnation, v.version, v.level, v.role, v.allow, v.files, v.files_in,
-     v.problem, v.edited, v.lacks, v.key, v.certified_until);
+     v.problem, v.edited, report, v.key, v.certified_until);
+  if constexpr (Archive::kReading) v.report = decode_report(std::move(report), v.name);
 }
 template <typename Archive>
 void fields(Archive& ar, HeldOpinion& v) {

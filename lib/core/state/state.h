@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "core/model/director_view.h"
 #include "core/model/losses.h"
+#include "core/model/member_report.h"
 #include "core/model/model.h"
 #include "core/model/sample.h"
 #include "core/model/server_view.h"
@@ -55,8 +56,7 @@ struct MemberFacts {
   std::string files_in;     // the folder that they are in
   std::string problem;      // why what its files say is not in force, as a sentence; empty: it is
   bool edited = false;      // its files are not what it read last
-  /// By thing (`receiver/oncall`): why it could not use it if it had to, as a sentence.
-  std::map<std::string, std::string> lacks;
+  MemberReport report;
   std::string key;  // of its certificate, as its link shows; empty: it has none
   WallTime certified_until;
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;

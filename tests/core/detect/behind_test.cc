@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "core/detect/look_counts.h"
-#include "core/repair/at_hand.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -45,8 +44,8 @@ TEST(Behind, PeopleAreToldOfEachMemberThatIsBehind) {
   EngineStory story(story_spec({"a", "b"}));
   const auto tell = [&](const std::string& member, const std::string& why) {
     MemberFacts facts = story.engine.state().members.at(member);
-    facts.lacks.clear();
-    if (!why.empty()) facts.lacks[behind_key(member)] = why;
+    facts.report = {};
+    if (!why.empty()) facts.report.problems[{HostProblem::Kind::Behind}] = why;
     story.meets(std::move(facts));
   };
   const auto& troubles = story.engine.state().troubles;

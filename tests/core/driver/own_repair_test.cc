@@ -305,7 +305,7 @@ TEST_F(HostAlone, TheClusterAnnouncesARestartOnce) {
   restarts_a();
   cluster.begin();
   MemberFacts facts = state().members.at("m2");
-  facts.lacks = host->report();
+  facts.report = host->report();
   for (const char* zone : {"east", "west"}) {
     facts.zone = zone;
     cluster.meets(facts);

@@ -22,8 +22,8 @@ EngineStory healthy(Spec spec = story_spec({"a", "b"})) {
 
 void reports(EngineStory& story, const std::string& member, bool outage = true) {
   MemberFacts facts = story.engine.state().members.at(member);
-  facts.lacks.clear();
-  if (outage) facts.lacks[outage_key("chat")] = kClause;
+  facts.report = {};
+  if (outage) facts.report.outages["chat"].clause = kClause;
   story.meets(std::move(facts));
 }
 
@@ -124,7 +124,7 @@ TEST(OutageReports, DateTheOutageFromItsFirstFailure) {
   EngineStory story = healthy();
   story.pass(hours(1));
   MemberFacts facts = story.engine.state().members.at("m1");
-  facts.lacks = {{outage_key("chat"), kClause}, {outage_age_key("chat"), "45000"}};
+  facts.report.outages["chat"] = {.clause = kClause, .age = std::chrono::seconds(45)};
   story.meets(facts);
   story.pass(std::chrono::seconds(15));
   reports(story, "m1", false);
@@ -138,7 +138,7 @@ TEST(OutageReports, ThatLapseEndAtTheirLastFailure) {
   reports(story, "m1");
   story.pass(minutes(7));
   MemberFacts facts = story.engine.state().members.at("m1");
-  facts.lacks = {{outage_lapse_key("chat"), "300000"}};
+  facts.report = {.lapses = {{"chat", minutes(5)}}};
   story.meets(facts);
   EXPECT_EQ(story.last_incident().mttr_ms, 120'000);
   EXPECT_TRUE(story.last_incident().ended.contains("no user has tried since"));

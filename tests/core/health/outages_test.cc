@@ -15,9 +15,9 @@ namespace fettle::core::outages_test {
 using std::chrono::minutes;
 using std::chrono::seconds;
 
-void reports(ToldStory& story, Texts lacks) {
+void reports(ToldStory& story, MemberReport report) {
   MemberFacts facts = story.engine.state().members.at("m1");
-  facts.lacks = std::move(lacks);
+  facts.report = std::move(report);
   story.meets(std::move(facts));
   story.live(seconds(5));
 }
@@ -37,7 +37,8 @@ TEST(Outages, APlannedGapIsToldAMinuteAfterTheUsualStart) {
 }
 
 TEST(Outages, LossesAreAWarningAtOnceButNoneBesideAnOutage) {
-  const Texts losses{{losses_key("chat") + "the model `b`", "chat does not serve the model `b`."}};
+  MemberReport losses;
+  losses.losses[{"chat", "the model `b`"}].text = "chat does not serve the model `b`.";
   ToldStory story(story_spec({"a"}));
   reports(story, losses);
   ASSERT_EQ(story.heard.size(), 1U);
@@ -64,7 +65,7 @@ void diagnoses(ToldStory& story, const std::string& observer, const Diagnosis& f
 TEST(Outages, TheAlertWaitsForTheCauseAndTheIncidentHasUsersErrorUpToAQuotation) {
   ToldStory story(story_spec({"a"}));
   diagnoses(story, "m2", {.is_pending = true});
-  reports(story, {{outage_key("chat"), "3 requests in a row failed"}});
+  reports(story, {.outages = {{"chat", {.clause = "3 requests in a row failed"}}}});
   EXPECT_TRUE(story.heard.empty());
   EXPECT_NE(story.engine.watches("m2").at(0).outage_at, WallTime{});
   diagnoses(story, "m2",
@@ -79,7 +80,7 @@ TEST(Outages, TheAlertWaitsForTheCauseAndTheIncidentHasUsersErrorUpToAQuotation)
 TEST(Outages, ASearchThatNeverEndsDelaysTheAlertByTenSeconds) {
   ToldStory story(story_spec({"a"}));
   diagnoses(story, "m2", {.is_pending = true});
-  reports(story, {{outage_key("chat"), "3 requests in a row failed"}});
+  reports(story, {.outages = {{"chat", {.clause = "3 requests in a row failed"}}}});
   story.live(minutes(1));
   EXPECT_EQ(story.heard.at(0).after, seconds(10));
 }
@@ -90,7 +91,7 @@ TEST(Outages, TheFindingsOfSeveralHostsAreOneDiagnosis) {
   Diagnosis in_log = diagnose_error(Diagnosis::Source::ServingLog, "ShardError: dear Bob", {});
   in_log.changes = "the image has changed";
   diagnoses(story, "m2", in_log);
-  reports(story, {{outage_key("chat"), "3 requests in a row failed"}});
+  reports(story, {.outages = {{"chat", {.clause = "3 requests in a row failed"}}}});
   EXPECT_EQ(
       cause_text(story.last_incident().diagnosis),
       "The engine failed with `ShardError`. Since its last good start, the image has changed. "

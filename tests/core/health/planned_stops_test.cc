@@ -196,7 +196,7 @@ TEST(PlannedStops, BehindTheGatewayALongStartIsAnOutageOnlyOnceUsersWait) {
   host.begin();
   MemberFacts facts = host.engine.state().members.at(
       director_hosts(host.engine.state(), host.engine.state().spec.services[0]).front());
-  facts.lacks[outage_key("chat")] = "3 requests wait";
+  facts.report.outages["chat"].clause = "3 requests wait";
   host.meets(facts);
   host.live(seconds(1));
   ASSERT_EQ(host.heard.size(), 1U);

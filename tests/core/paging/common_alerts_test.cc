@@ -77,7 +77,7 @@ void loses_a_gpu(ToldStory& story) {
 
 void requests_fail(ToldStory& story) {
   MemberFacts facts = story.engine.state().members.at("m1");
-  facts.lacks[outage_key("chat")] = "96 of 104 requests failed or stood still within a minute";
+  facts.report.outages["chat"].clause = "96 of 104 requests failed or stood still within a minute";
   story.meets(std::move(facts));
   story.live(seconds(5));
 }
@@ -125,9 +125,9 @@ void log_shows(ToldStory& story, Diagnosis::Source source, const std::string& li
   story.tell(command::ReportOpinions{"m2", "i-m2", {opinion}});
 }
 
-void reports(ToldStory& story, const std::string& host, Texts facts) {
+void reports(ToldStory& story, const std::string& host, MemberReport report) {
   MemberFacts known = story.engine.state().members.at(host);
-  known.lacks = std::move(facts);
+  known.report = std::move(report);
   story.meets(std::move(known));
   story.live(seconds(5));
 }
@@ -138,13 +138,14 @@ void queue_stalls(ToldStory& story) {
              {.question = kProcess, .grade = Verdict::Healthy, .findings = {.activity = idle}});
   story.live(seconds(50));
   reports(story, "m1",
-          {{outage_key("chat"), "jobs wait in a queue, and nothing works on them"},
-           {outage_age_key("chat"), "60000"}});
+          {.outages = {{"chat",
+                        {.clause = "jobs wait in a queue, and nothing works on them",
+                         .age = minutes(1)}}}});
   story.live(seconds(55));
   host_finds(story, Outcome::NoProgress, "its processes are idle while jobs wait in its queue");
   story.no_request_runs();
   story.live(seconds(10));
-  reports(story, "m2", {{dropped_jobs_key("chat-a", story.now), "9"}});
+  reports(story, "m2", {.dropped_jobs = {{"chat-a", {story.now, 9}}}});
   reports(story, "m1", {});
   engine_returns(story);
 }

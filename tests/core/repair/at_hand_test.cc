@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "core/repair/start_obstacles.h"
+#include "core/state/report_codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core {
@@ -62,8 +63,8 @@ TEST(AtHand, SlownessThatSeveralMembersReportIsOneWarningAndNoVerdict) {
   EngineStory story = with_programs();
   const auto report = [&](const std::string& member, bool slow) {
     MemberFacts facts = story.engine.state().members.at(member);
-    facts.lacks.clear();
-    if (slow) facts.lacks[slow_key("chat", "")] = "every node of chat has become slower";
+    facts.report = {};
+    if (slow) facts.report.slow[{"chat", ""}] = "every node of chat has become slower";
     story.meets(std::move(facts));
   };
   report("m1", true);
@@ -81,8 +82,10 @@ TEST(AtHand, WhatSeveralMembersLackIsOneIncidentUntilNoneOfThemDoes) {
   EngineStory story = with_programs();
   const auto lack = [&](const std::string& member, const std::string& why) {
     MemberFacts facts = story.engine.state().members.at(member);
-    facts.lacks.clear();
-    if (!why.empty()) facts.lacks["receiver/oncall"] = "no message reaches oncall: " + why;
+    facts.report = {};
+    if (!why.empty())
+      facts.report.problems[{HostProblem::Kind::Receiver, "oncall"}] =
+          "no message reaches oncall: " + why;
     story.meets(std::move(facts));
   };
   const Concern kNoReceiver{.trouble = Trouble::Lacks, .thing = "receiver/oncall"};
@@ -110,10 +113,10 @@ TEST(AtHand, AContainerIsNeededOnItsOwnHost) {
   EngineStory story(std::move(spec));
   for (const std::string member : {"m1", "m2"}) {
     MemberFacts facts = story.engine.state().members.at(member);
-    const std::string key = container_key(member, "container/llm/a");
-    facts.lacks[key] = "there is no container llm/a";
+    const HostProblem problem{HostProblem::Kind::Container, "container/llm/a"};
+    facts.report.problems[problem] = "there is no container llm/a";
     story.meets(std::move(facts));
-    EXPECT_EQ(story.engine.state().troubles.contains({.trouble = Trouble::Lacks, .thing = key}),
+    EXPECT_EQ(story.engine.state().troubles.contains(about_problem(member, problem)),
               member == "m2");
   }
 }
@@ -121,16 +124,16 @@ TEST(AtHand, AContainerIsNeededOnItsOwnHost) {
 TEST(AtHand, ADiskThatFillsUpIsOneIncidentThatTurnsCritical) {
   EngineStory story = with_programs();
   MemberFacts facts = story.engine.state().members.at("m2");
-  facts.lacks[disk_key("m2")] = "nearly full";
+  facts.report.problems[{HostProblem::Kind::Disk}] = "nearly full";
   story.meets(facts);
   EXPECT_EQ(story.last_incident().severity, Severity::Warning);
   EXPECT_FALSE(start_obstacle(story.engine.state(), "a"));
-  facts.lacks[disk_key("m2")] = facts.lacks[full_disk_key("m2")] = "full";
+  facts.report.problems[{HostProblem::Kind::Disk}] = facts.report.full_disk = "full";
   story.meets(facts);
   EXPECT_EQ(story.engine.state().incidents.size(), 1U);
   EXPECT_EQ(story.last_incident().severity, Severity::Critical);
   EXPECT_TRUE(start_obstacle(story.engine.state(), "a"));
-  facts.lacks.clear();
+  facts.report = {};
   story.meets(facts);
   EXPECT_TRUE(story.last_incident().resolved_at);
 }
@@ -139,8 +142,9 @@ TEST(AtHand, WhatNobodyNeedsIsNoIncident) {
   EngineStory story = with_programs();
   const std::size_t before = story.engine.state().incidents.size();
   MemberFacts facts = story.engine.state().members.at("m1");
-  for (int i = 0; i < 200; ++i) facts.lacks["program/invented-" + std::to_string(i)] = "gone";
-  facts.lacks["program/opt/heal"] = "only m2 runs that";
+  for (int i = 0; i < 200; ++i)
+    facts.report.problems[{HostProblem::Kind::Program, "/invented-" + std::to_string(i)}] = "gone";
+  facts.report.problems[{HostProblem::Kind::Program, "/opt/heal"}] = "only m2 runs that";
   story.meets(std::move(facts));
   EXPECT_EQ(story.engine.state().incidents.size(), before);
 }

@@ -76,7 +76,7 @@ TEST_F(InPlace, AFailedStartIsAnOutage) {
 TEST_F(InPlace, LostRequestsAreAnOutage) {
   stops();
   MemberFacts facts = state().members.at("m1");
-  facts.lacks[outage_key("chat")] = "9 of 9 requests failed";
+  facts.report.outages["chat"].clause = "9 of 9 requests failed";
   story.meets(facts);
   story.pass(seconds(30));
   EXPECT_TRUE(state().outages.contains("chat"));

@@ -130,7 +130,8 @@ TEST(Turn, ComesAtOnceIfTheProgramIsNotThere) {
   ToldStory story = with_units({misspelled()});
   MemberFacts facts = story.engine.state().members.at("m2");
   facts.allow["exec"] = {"/opt/*"};
-  facts.lacks["program/opt/fxi"] = "could not run /opt/fxi now: No such file or directory";
+  facts.report.problems[{HostProblem::Kind::Program, "/opt/fxi"}] =
+      "could not run /opt/fxi now: No such file or directory";
   story.meets(facts);
   story.acts[kExec] = TaskState::Failed;
   story.dies("a");

@@ -16,16 +16,24 @@ Spec slow_spec(const Names& nodes = {"a"}) {
   return spec;
 }
 
-void report(EngineStory& story, const std::string& key, bool holds, const char* member = "m2") {
+/// Adds the entry to that field of the member's report, or removes it.
+template <typename Entries>
+void report(EngineStory& story, Entries MemberReport::* field,
+            const typename Entries::value_type& entry, bool holds, const char* member = "m2") {
   MemberFacts facts = story.engine.state().members.at(member);
-  facts.lacks[key] = "it is slow";
-  if (!holds) facts.lacks.erase(key);
+  (facts.report.*field).erase(entry.first);
+  if (holds) (facts.report.*field).insert(entry);
   story.meets(facts);
 }
 
+void asks_for_restart(EngineStory& story, const std::string& node, bool asks,
+                      const char* member = "m2") {
+  report(story, &MemberReport::restarts, {node, {.text = "it is slow"}}, asks, member);
+}
+
 void is_slow(EngineStory& story, bool slow = true, const std::string& node = "a") {
-  report(story, slow_key("chat", node), slow);
-  report(story, slow_restart_key(node), slow);
+  report(story, &MemberReport::slow, {{"chat", node}, "it is slow"}, slow);
+  asks_for_restart(story, node, slow);
 }
 
 EngineStory slow_story(const Spec& spec = slow_spec()) {
@@ -40,7 +48,7 @@ void restarts(EngineStory& story) {
   story.no_request_runs();
   ASSERT_EQ(story.performed.back().action, kRestartUnit);
   story.all_say("a", Verdict::Down, Outcome::Refused);
-  report(story, slow_restart_key("a"), false);
+  asks_for_restart(story, "a", false);
   story.answers(TaskState::Done, "started");
   story.all_say("a", Verdict::Healthy);
   is_done(story, kRestore, "a");
@@ -90,16 +98,16 @@ TEST(SlowRestart, NeedsItsKeyAndTheRightToRepair) {
 
 TEST(SlowRestart, IsAskedForOnlyByTheNodesHost) {
   EngineStory story = units_healthy(slow_spec());
-  report(story, slow_restart_key("a"), true, "m1");
+  asks_for_restart(story, "a", true, "m1");
   EXPECT_TRUE(story.engine.state().runs.empty());
 }
 
 TEST(SlowRestart, WaitsWhileTheNodeCouldNotStartAgain) {
   EngineStory story = units_healthy(slow_spec());
-  report(story, start_obstacle_key("a"), true);
+  report(story, &MemberReport::start_obstacles, {"a", "it is slow"}, true);
   is_slow(story);
   EXPECT_TRUE(story.engine.state().runs.empty());
-  report(story, start_obstacle_key("a"), false);
+  report(story, &MemberReport::start_obstacles, {"a", "it is slow"}, false);
   restarts(story);
 }
 

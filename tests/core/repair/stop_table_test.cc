@@ -42,7 +42,7 @@ std::vector<Starter> starters() {
       {"when", pauses_and_restarts(Trigger::When), fires},
       {"own_drain", own_drain, fires},
       {"protective", protective, fires},
-      {"slow", {}, [](StopStory& story) { story.host_reports(slow_restart_key("a")); }},
+      {"slow", {}, [](StopStory& story) { story.host_asks_for_restart("a"); }},
       {"run", pauses_and_restarts(Trigger::Schedule),
        [](StopStory& story) { story.tell(command::RunPlaybook{.playbook = "p", .node = "a"}); }},
       {"restart", {}, [](StopStory& story) { story.tell(command::Restart{.names = {"a"}}); }},

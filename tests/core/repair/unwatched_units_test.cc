@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/state/report_codec.h"
 #include "tests/support/engine_story.h"
 
 namespace fettle::core::unwatched_units_test {
@@ -16,8 +17,9 @@ EngineStory with_unit() {
 
 void report(EngineStory& story, bool is_unwatched) {
   MemberFacts facts = story.engine.state().members.at("m1");
-  facts.lacks.clear();
-  if (is_unwatched) facts.lacks[unwatched_key("m1", "chat.service")] = "It has a prefix.";
+  facts.report = {};
+  if (is_unwatched)
+    facts.report.problems[{HostProblem::Kind::Unwatched, "chat.service"}] = "It has a prefix.";
   story.meets(std::move(facts));
 }
 
@@ -25,7 +27,7 @@ TEST(UnwatchedUnits, TheNodeIsInMaintenanceWhileItsHostReportsThat) {
   EngineStory story = with_unit();
   const State& state = story.engine.state();
   report(story, true);
-  const Concern about{.trouble = Trouble::Lacks, .thing = unwatched_key("m1", "chat.service")};
+  const Concern about = about_problem("m1", {HostProblem::Kind::Unwatched, "chat.service"});
   const IncidentId id = state.troubles.at(about);
   EXPECT_EQ(state.incidents.at(id).severity, Severity::Critical);
   ASSERT_TRUE(state.nodes.at("a").work);

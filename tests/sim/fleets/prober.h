@@ -28,7 +28,7 @@ class Prober {
   /// It probes and reports nothing more. What it has scheduled still refers to it.
   void retire() { is_retired_ = true; }
   void hurry(const std::string& node, core::Duration gap, core::Question which);
-  [[nodiscard]] std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
+  [[nodiscard]] core::MemberReport warnings() const { return judge_.warnings(); }
 
  private:
   using Target = core::LookTimes::Target;

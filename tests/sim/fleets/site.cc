@@ -246,12 +246,12 @@ void Site::tell_watches(Member& member) {
 void Site::each_second() {
   for (Member& member : members_) {
     if (member.is_away) continue;
-    auto lacks = member.watcher.outage_reports();
-    lacks.merge(member.probers.back().warnings());
+    core::MemberReport found = member.watcher.outage_reports();
+    found.merge(member.probers.back().warnings());
     const core::MemberFacts& known = engine_.state().members.at(member.name);
-    if (lacks == known.lacks) continue;
+    if (found == known.report) continue;
     core::MemberFacts facts = known;
-    facts.lacks = std::move(lacks);
+    facts.report = std::move(found);
     propose(core::command::UpdateMembers{.facts = {std::move(facts)}});
   }
   promises_.check(engine_.state());

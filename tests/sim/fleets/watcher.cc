@@ -85,7 +85,7 @@ void Watcher::probed(const core::Sample& sample, core::Outcome counted) {
   if (requests_.probed(sample, counted)) poll_at(play_.now());
 }
 
-std::map<std::string, std::string> Watcher::outage_reports() {
+core::MemberReport Watcher::outage_reports() {
   core::ServiceRecord& record = requests_.record();
   record.parts.take_models(list_.models, list_.loaded);
   outages_.judge(record, play_.now());

@@ -11,6 +11,7 @@
 #include "core/detect/ends/end_offers.h"
 #include "core/detect/outage/outage_judge.h"
 #include "core/detect/user_requests.h"
+#include "core/model/member_report.h"
 #include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/repair_outlook.h"
 #include "directors/gateway/service_list.h"
@@ -35,8 +36,8 @@ class Watcher {
   [[nodiscard]] core::UsersSay users_say(const std::string& node) const {
     return requests_.say(node, play_.now());
   }
-  /// Once a second. For MemberFacts::lacks.
-  std::map<std::string, std::string> outage_reports();
+  /// To be called once a second.
+  core::MemberReport outage_reports();
 
  private:
   void poll_at(core::Time due);

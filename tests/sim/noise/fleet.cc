@@ -380,9 +380,9 @@ void Fleet::judge_outage(const std::string& service) {
   const core::Time now = time_of(clock_.now());
   core::MemberFacts facts = engine_.state().members.at(kAtDirector);
   outage_judge_.judge(requests_.record(), now);
-  auto lacks = observers_.front()->warnings();
-  lacks.merge(core::outage_facts(service, requests_.record(), outage_judge_, {}, now));
-  if (std::exchange(facts.lacks, lacks) == lacks) return;
+  core::MemberReport found = observers_.front()->warnings();
+  found.merge(core::outage_facts(service, requests_.record(), outage_judge_, {}, now));
+  if (std::exchange(facts.report, found) == found) return;
   apply(core::command::UpdateMembers{.facts = {std::move(facts)}});
 }
 

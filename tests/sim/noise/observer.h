@@ -22,7 +22,7 @@ class Observer {
   void hurry(const std::string& node, core::Duration gap, core::Question which);
   const std::string& name() const { return name_; }
   bool stands_still() const;
-  std::map<std::string, std::string> warnings() const { return judge_.warnings(); }
+  core::MemberReport warnings() const { return judge_.warnings(); }
 
  private:
   enum class Kind : std::uint8_t { Port, Health, Users, Counters, Canary };

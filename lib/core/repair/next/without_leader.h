@@ -11,10 +11,6 @@
 
 namespace fettle::core {
 
-/// Prefixes of keys in MemberFacts::lacks: of restarts that the host made by itself, and of a
-/// freeze that an operator set at its socket. The values are sentences.
-inline constexpr std::string_view kOwnRestartKey = "restarted/";
-inline constexpr std::string_view kOwnFreezeKey = "frozen/";
 /// In the input of a restart: the HostReport::life of the process that it is to replace.
 inline constexpr const char* kReplaces = "replaces";
 

@@ -58,8 +58,8 @@ class SlowNode : public ::testing::Test {
       ever_warned = ever_warned || !warning().empty();
     }
   }
-  [[nodiscard]] bool asks() const { return signals.warnings().contains(slow_restart_key("a")); }
-  [[nodiscard]] std::string warning() const { return signals.warnings()[slow_key("chat", "a")]; }
+  [[nodiscard]] bool asks() const { return signals.warnings().restarts.contains("a"); }
+  [[nodiscard]] std::string warning() const { return signals.warnings().slow[{"chat", "a"}]; }
   void expect_restart_after_two_minutes() {
     live(100s);
     EXPECT_FALSE(ever_asked);

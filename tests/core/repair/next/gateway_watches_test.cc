@@ -52,9 +52,9 @@ TEST(GatewayCrash, IsOneResolvedIncidentWithAnAlert) {
   if (EngineStory::level < kGateLoneGateway) GTEST_SKIP();
   ToldStory story(story_spec({"a"}));
   MemberFacts facts = story.engine.state().members.at("m1");
-  facts.lacks[gateway_crash_key("7@1")] = "It crashed";
+  facts.report.gateway_crashes["7@1"] = "It crashed";
   story.meets(facts);
-  facts.lacks["other"] = "news";
+  facts.report.unknown["other"] = "news";
   story.meets(facts);
   story.live(std::chrono::seconds(1));
   ASSERT_EQ(story.heard.size(), 1U);
