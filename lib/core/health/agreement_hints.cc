@@ -5,24 +5,10 @@
 
 #include "core/health/canary_hints.h"
 #include "core/health/votes.h"
+#include "core/replay/first_trial.h"
 #include "core/state/planned_facts.h"
 
 namespace fettle::core {
-namespace {
-
-/// A request for log-probabilities has crashed engines, so one node tries it for all. If that one
-/// fails, no other takes its place. A node whose canary rests cannot try. From kGateSafeChecks on
-/// the state names the node.
-std::string first_to_ask(const State& state, const ServiceSpec& service) {
-  for (const NodeSpec& spec : service.nodes) {
-    const NodeState& node = state.nodes.at(spec.name);
-    const bool rests = !is_bad(node.verdict) && node.canary.how == CanaryStand::How::Unknown;
-    if (node.canary_passed && !rests) return spec.name;
-  }
-  return "";
-}
-
-}  // namespace
 
 bool compares_results(const State& state, const ServiceSpec& service) {
   return state.level >= kGateAgreement && service.agreement != Agreement::Off &&
@@ -77,7 +63,7 @@ ServiceResults::ServiceResults(const State& state, const ServiceSpec& service)
   if (state.level >= kGateSafeChecks) {
     first_ = agreement_of(state, service).trial.node;
   } else if (!agreement_of(state, service).tried) {
-    first_ = first_to_ask(state, service);
+    first_ = replay::first_to_ask(state, service);
   }
   for (const NodeSpec& node : service.nodes) {
     for (const Baseline& baseline : agreement_of(state, node.name).baselines) {

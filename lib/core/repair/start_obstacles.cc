@@ -1,6 +1,5 @@
 #include "core/repair/start_obstacles.h"
 
-#include <algorithm>
 #include <map>
 #include <vector>
 
@@ -21,14 +20,6 @@ std::optional<std::string> start_obstacle(const State& state, const std::string&
     if (obstacle != nullptr) return node + " might not start again: " + *obstacle;
   }
   return std::nullopt;
-}
-
-std::optional<std::string> start_obstacle(const State& state, const Run& run) {
-  const StepProgress& step = run.steps[run.step];
-  const bool stops = step.means.does == Does::TakeOut || step.means.does == Does::Restart;
-  const auto changes = [](const StepProgress& one) { return one.means.changes_version; };
-  if (!stops || step.attempt > 0 || std::ranges::any_of(run.steps, changes)) return std::nullopt;
-  return start_obstacle(state, step.node);
 }
 
 std::string start_obstacle_alert(const State& state, const MemberFacts& member) {

@@ -14,10 +14,6 @@ namespace fettle::core {
 /// nothing to lose.
 std::optional<std::string> start_obstacle(const State& state, const std::string& node);
 
-/// Below kGateStopTable: the same for the node that the current step of a planned restart is about
-/// to take out of traffic or to stop. A rollout has none, since its change may be the remedy.
-std::optional<std::string> start_obstacle(const State& state, const Run& run);
-
 /// One alert text for all obstacles that the member reports; empty: it reports none.
 std::string start_obstacle_alert(const State& state, const MemberFacts& member);
 

@@ -12,6 +12,7 @@
 #include "core/repair/start_obstacles.h"
 #include "core/repair/stops/drain_guards.h"
 #include "core/repair/stops/run_phases.h"
+#include "core/replay/stop_cells.h"
 #include "core/state/in_place.h"
 #include "core/state/planned_facts.h"
 
@@ -52,7 +53,7 @@ std::optional<Hold> obstacle_hold(const State& state, const StopRequest& request
                                   const std::string& subject) {
   if (state.level < kGateStopTable) {
     return as_hold(Rule::Obstacle, request.moment == Moment::Step
-                                       ? start_obstacle(state, *request.run)
+                                       ? replay::obstacle_at_step(state, *request.run)
                                        : start_obstacle(state, subject));
   }
   if (request.run != nullptr && request.run->undo_from > 0)

@@ -6,8 +6,8 @@
 #include "core/repair/restarts.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/stops/guards.h"
-#include "core/repair/stops/released_cells.h"
 #include "core/repair/stops/run_phases.h"
+#include "core/replay/stop_cells.h"
 #include "core/state/planned_facts.h"
 
 namespace fettle::core {
@@ -43,7 +43,7 @@ Cells cells_of(const State& state, const StopRequest& request) {
     return {};  // it was checked at admission
   if (request.run == nullptr && request.playbook != nullptr && is_passive(*request.playbook))
     return {{Guard::Freeze, Response::Skip}};
-  if (state.level < kGateStopTable) return released_cells(state, request);
+  if (state.level < kGateStopTable) return replay::stop_cells(state, request);
   if (request.run == nullptr) return column_of(request.initiator);
   if (owes_start(state, *request.run)) return {{Guard::GpuTurn, Response::Wait}};
   return leads_to_stop(*request.run) ? column_of(request.initiator)

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "core/state/initiator.h"
 
@@ -67,5 +68,16 @@ std::string_view to_string(Response response);
 std::string_view to_string(Waiver waiver);
 /// `wait: repair, protective; skip: trigger`.
 std::string responses_in_words(const GuardRow& row);
+
+namespace stops {
+
+/// One guard, with what it does to the stop in question.
+struct Cell {
+  Guard guard;
+  Response response;
+};
+using Cells = std::vector<Cell>;
+
+}  // namespace stops
 
 }  // namespace fettle::core

@@ -1,16 +1,21 @@
-#include "core/repair/stops/released_cells.h"
+#include "core/replay/stop_cells.h"
 
+#include <algorithm>
+
+#include "core/repair/start_obstacles.h"
 #include "core/state/planned_facts.h"
 
-namespace fettle::core::stops {
+namespace fettle::core::replay {
 namespace {
+
+using stops::Cells;
 
 Cells each(Response response, std::initializer_list<Guard> guards, Cells cells = {}) {
   for (const Guard guard : guards) cells.push_back({guard, response});
   return cells;
 }
 
-Cells released_at_step(const State& state, const Run& run) {
+Cells cells_at_step(const State& state, const Run& run) {
   using enum Guard;
   if (!run.planned) return each(Response::Wait, {Freeze, Capacity, Requests, Panic, GpuTurn});
   Cells cells = each(Response::Fail, {Obstacle, Drain, Needed});
@@ -21,9 +26,9 @@ Cells released_at_step(const State& state, const Run& run) {
 
 }  // namespace
 
-Cells released_cells(const State& state, const StopRequest& request) {
+stops::Cells stop_cells(const State& state, const StopRequest& request) {
   using enum Guard;
-  if (request.moment == Moment::Step) return released_at_step(state, *request.run);
+  if (request.moment == Moment::Step) return cells_at_step(state, *request.run);
   const bool is_review = request.moment == Moment::Review;
   switch (request.initiator) {
     case Initiator::Repair:
@@ -47,4 +52,12 @@ Cells released_cells(const State& state, const StopRequest& request) {
   return {};
 }
 
-}  // namespace fettle::core::stops
+std::optional<std::string> obstacle_at_step(const State& state, const Run& run) {
+  const StepProgress& step = run.steps[run.step];
+  const bool stops = step.means.does == Does::TakeOut || step.means.does == Does::Restart;
+  const auto changes = [](const StepProgress& one) { return one.means.changes_version; };
+  if (!stops || step.attempt > 0 || std::ranges::any_of(run.steps, changes)) return std::nullopt;
+  return start_obstacle(state, step.node);
+}
+
+}  // namespace fettle::core::replay
