@@ -90,8 +90,11 @@ std::string runs_as_parts(const ordered_json& node) {
 
 void print_unit_and_next_act(const ordered_json& node) {
   if (const std::string all = runs_as_parts(node); !all.empty()) line("runs as:  " + all);
-  if (const auto activity = node.value("activity", ordered_json()); activity.is_object())
+  if (const auto activity = node.value("activity", ordered_json()); activity.is_object()) {
+    if (const auto state = activity.value("state", ordered_json()); !state.is_null())
+      line("state:    " + cell(state));
     line("activity: " + cell(activity["text"]));
+  }
   if (const std::string next = next_act_text(node); !next.empty()) line("next:     " + next);
 }
 

@@ -117,7 +117,12 @@ nlohmann::ordered_json activity_view(const core::State& state, const std::string
   if (activity == core::ActivityReport{}) return nullptr;
   auto signs = nlohmann::ordered_json::array();
   for (const core::ActivitySign sign : activity.signs) signs.push_back(to_string(sign));
-  return {{"is", to_string(activity.is)}, {"signs", signs}, {"text", to_string(activity)}};
+  const bool is_assessed =
+      state.level >= core::kGateAssessment && activity.is != core::Activity::None;
+  return {{"state", is_assessed ? nlohmann::ordered_json(to_string(activity.state)) : nullptr},
+          {"is", to_string(activity.is)},
+          {"signs", signs},
+          {"text", to_string(activity)}};
 }
 
 nlohmann::ordered_json stop_guards_view(const core::State& state, const std::string& node) {
