@@ -153,7 +153,9 @@ class Haproxy : public testing::Test {
     return judge.polled(look(), false, now).at(node).evidence;
   }
   void probed(const char* probe, Outcome outcome) {
-    judge.probed("a", {.node = "chat-a", .probe = probe, .outcome = outcome, .at = now}, outcome);
+    const core::Sample sample{.node = "chat-a", .probe = probe, .outcome = outcome, .at = now};
+    judge.record().probed(sample, outcome);
+    judge.probed("a", sample, outcome);
   }
   /// Looks until the evidence is as expected: HAProxy takes a moment to see what its wires say.
   bool comes_to(Evidence expected) {

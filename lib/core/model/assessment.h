@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "core/model/activity.h"
 #include "core/model/time.h"
@@ -18,6 +19,7 @@ struct Assessment {
     None,
     Rest,      // the processes are idle or stopped
     Counters,  // the engine's counters stand still
+    Requests,  // a token or a step is overdue for requests at this host's load balancer
     Queue,     // no job leaves the node's queue
     Reply,     // the processes await another server's reply
     Start,     // a start loads nothing
@@ -39,6 +41,8 @@ struct Assessment {
   /// When the wait is a hang, if the node goes on as it does now. kNever: this host has no limit.
   Time deadline = kNever;
   Counters counters;
+  /// The requests of this host's load balancer stall, and the node's newest work was then.
+  std::optional<Time> requests_stall;
   /// What the processes do, with the signs and the limit. Empty for a node on another host.
   ActivityReport report;
 

@@ -40,7 +40,7 @@ bool held_requests_wait(const ServiceRecord& service) {
 /// A request waits, or a probe fails at a node in traffic.
 bool is_service_in_doubt(const ServiceRecord& service) {
   return service.balancer().held > 0 || any_node(service, [](const WorkRecord& node) {
-           const bool probes_fail = node.probes.canary_fails || !node.probes.failing.empty();
+           const bool probes_fail = node.probes.canary_fails || node.probes.health_fails();
            return node.waiting() > 0 || (node.balancer.gets_traffic && probes_fail);
          });
 }

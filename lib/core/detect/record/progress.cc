@@ -26,6 +26,7 @@ void Progress::counted(const DirectorLook& look, const ServerLook& server, Time 
   unlisted_responses_ += growth_.begun;
   counts_running_ = look.counts_running;
   if (counts_running_) running_ = server.running;
+  if (running_ > 0) newest_.ran = at;
   const Time last = std::exchange(counted_, at);
   if (last == Time{} || at - last <= kPollGapMax) return;
   paused_from_ = last + kPollGapMax;

@@ -68,6 +68,7 @@ class Progress {
     Time engine;                // a canary passed, or the counters moved
     Time responded;             // or only the counters showed a response, perhaps to a GET
     Time broke;                 // the load balancer counted a failed connection or response
+    Time ran;                   // a poll found a request
     Time grew;                  // a running response, by more than keep-alive comments
     Time trickled;              // the same, however little
   };

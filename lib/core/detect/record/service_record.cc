@@ -54,6 +54,7 @@ void ServiceRecord::probed(const Sample& sample, Outcome counted) {
   if (node == nullptr) return;
   if (sample.readings.contains(kBypassed)) node->bypassed_until = sample.at + kBypassLastsFor;
   ProbeRecord& probes = node->probes;
+  probes.count(sample, counted);
   if (counted == Outcome::NoProgress) probes.stall_found_at = sample.at + sample.latency;
   if (!sample.canary && sample.from != From::Each) return;
   if (!sample.canary) {

@@ -13,7 +13,7 @@ void WorkRecord::watch(const Watch& watch) {
   const auto has = [&](const auto& is_so) { return std::ranges::any_of(watch.probes, is_so); };
   elsewhere.hear(watch.elsewhere);
   parts.hear(watch.other_parts);
-  std::erase_if(probes.failing, is_gone);
+  std::erase_if(probes.failing, [&](const auto& probe) { return is_gone(probe.first); });
   std::erase_if(probes.blocked, is_gone);
   if (is_gone(probes.health.probe)) probes.health.fails_since = kNever;
   if (!has([](const ProbeSpec& probe) { return is_canary(probe.question()); }))

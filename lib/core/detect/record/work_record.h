@@ -3,7 +3,7 @@
 //
 //   part        holds                                             written by
 //   counters    the engine's counters, and when they last moved   Signals
-//   probes      how its health path and its canary fare           Signals, ServiceRecord
+//   probes      how it fares with this host's probes              Signals, ServiceRecord
 //   conditions  the load and the host, beside recent canaries     Signals
 //   processes   what its processes do, and the work that waits    ActivityRecorder
 //   activity    a summary of that, for the judges of requests     ActivityRecorder
@@ -57,6 +57,8 @@ struct BalancerRecord {
   SaveCount saves;
   Time taken_at;  // the start of the newest user's request that one of its processes has read
 
+  /// The cluster's verdicts on the node, while users can tell their cause.
+  std::optional<FailureStreak> verdicts;
   /// What the own host of a node elsewhere has reported.
   struct {
     bool prepares = false;
@@ -70,6 +72,8 @@ struct BalancerRecord {
   std::int64_t running = 0;  // zero after a poll that failed
   Time used_at;              // by a user, or else first polled
   Time responded_at;         // also to a GET, if the service gets nothing else
+  /// A token or a step is overdue (requests/silence.h), and the node's newest work was then.
+  std::optional<Time> overdue_after;
 };
 
 struct WorkRecord {

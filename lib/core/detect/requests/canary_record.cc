@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "core/detect/requests/probe_check.h"
+#include "core/detect/record/probe_record.h"
 
 namespace fettle::core {
 namespace {
@@ -61,7 +61,7 @@ void CanaryRecord::take(const Sample& sample, Outcome counted) {
 std::optional<CanaryRecord::Result> CanaryRecord::worst(Time now) const {
   std::optional<Result> found;
   for (const auto& [probe, result] : results_) {
-    if (now - result.holds_at > ProbeCheck::kProbeGoneAfter) continue;
+    if (now - result.holds_at > ProbeRecord::kGoneAfter) continue;
     if (!found || std::pair(result.says, result.began) > std::pair(found->says, found->began))
       found = result;
   }

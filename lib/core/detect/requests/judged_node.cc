@@ -4,6 +4,7 @@
 #include <ranges>
 #include <utility>
 
+#include "core/detect/activity/assess.h"
 #include "core/model/hang_limits.h"
 
 namespace fettle::core {
@@ -53,8 +54,9 @@ void JudgedNode::watch(const DirectorWatch& watch, const std::map<std::string, O
   const std::optional<Outcome> cause = value_of(name_, bad);
   if (cause == Outcome::Refused || cause == Outcome::Exited) port_closed_.insert("");
   if (!cause && port_closed_.erase("") > 0) begin_life(at);
-  silence_.judged(cause == Outcome::NoProgress, at);
-  probes_.probed("", cause.value_or(Outcome::Pass), at);
+  std::optional<FailureStreak>& verdicts = requests().verdicts;
+  if (!cause) verdicts.reset();
+  if (cause) (verdicts ? *verdicts : verdicts.emplace()).add(*cause, at, at);
   pending_.judged(value_of(name_, watch.unfit), at);
 }
 
@@ -95,7 +97,7 @@ void JudgedNode::polled(const DirectorLook& look, const ServerLook* seen,
   // A list leaves out requests that are no inference, such as a monitor's.
   responses_.polled(look.requests && look.requests->whole ? list.size() : seen->running, list, at);
   if (look.requests && !look.requests->whole && list.empty()) progress().not_listed();
-  if (listed || !look.counts_running) silence_.update(progress(), at);
+  if (listed || !look.counts_running) silence_.update(*record_, at);
 }
 
 bool JudgedNode::time(const Timing& timing, const BalancerSetting& setting) {
@@ -173,8 +175,7 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
   silence_.probed(sample, counted, progress());
   // What a node's host reports is no request, and comes as a verdict.
   if (sample.from == From::Host) return false;
-  const bool newly_fails = probes_.probed(sample.probe, counted, at);
-  pending_.probed(sample, counted);
+  const bool newly_fails = failure_onset(*record_).at == at;
   // An observer that is overloaded itself does not count what it saw.
   const bool doubted = counted == Outcome::CannotProbe && sample.outcome != counted;
   if (sample.canary && (doubted || sample.at < found_.restarted_at)) return newly_fails;
@@ -247,7 +248,9 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   follow_standstill(now);
   if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
     progress().excuse();
-    silence_.update(progress(), now);
+    requests().overdue_after.reset();
+    record_->assessment = assess(*record_);
+    silence_.update(*record_, now);
     found_.silence = {};
   }
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
@@ -330,10 +333,11 @@ void JudgedNode::call_probes(ProbeCalls& calls, Time now) const {
 }
 
 void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& setting, Time now) {
-  view.evidence = probes_.evidence(*record_, silence_, of_peers(&JudgedNode::silence_),
-                                   found_.peers_served_at, now);
-  view.queue_moves = view.evidence == Evidence::Answers && probes_.queue_moves(progress().newest());
+  view.evidence =
+      evidence_at(*record_, silence_, of_peers(&JudgedNode::silence_), found_.peers_served_at, now);
+  view.queue_moves = view.evidence == Evidence::Answers && queue_moves_at(*record_);
   pending_.describe(
+      *record_,
       {.at = now,
        .runs = runs,
        .uncounted = may_run_,
@@ -342,7 +346,7 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
        .given_up_after = progress().clients_gave_up(now) ? setting.given_up_after : Duration{0},
        .setting = setting,
        .has_peers = !peers_.empty(),
-       .without_work = in_duration(silence_.in_work().seconds)},
+       .without_work = in_duration(found_.silence.in_all)},
       view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =

@@ -58,7 +58,7 @@ class JudgedNode {
   [[nodiscard]] bool is_peer() const { return found_.in_traffic && !backup_ && !is_suspected(); }
   [[nodiscard]] bool is_suspected() const { return breaker_.is_open(); }
   [[nodiscard]] const NodeFindings& found() const { return found_; }
-  [[nodiscard]] bool probes_fail() const { return probes_.fail(); }
+  [[nodiscard]] bool probes_fail() const { return failure_onset(*record_).at != kNever; }
   /// Adds its server to the lists, by the newest review().
   void suspect(Suspicions& all, const std::string& server, Time now) const;
   CircuitBreaker& breaker() { return breaker_; }
@@ -99,7 +99,6 @@ class JudgedNode {
   NodeFindings found_;
   CircuitBreaker breaker_;
   std::optional<Measurement> measurement_;  // when the breaker got its cause or conviction
-  ProbeCheck probes_;
   PendingRequests pending_;
   SharedWork shared_;  // the newest report
 

@@ -1,11 +1,13 @@
 // PendingRequests: would a restart of a sick node cut a user's request at this load balancer? It
-// makes ServerView::pending. Pure; it has no clock.
+// makes ServerView::pending from the node's record, and remembers only when requests ran. Pure; it
+// has no clock.
 //
 // A node that was slow or silent may only have been busy, so it is not enough that its last request
 // has ended. One of this host's own probes must have begun after that, and have failed in the same
 // way. If that request got no response, the node first has kDropsWorkWithin to drop it. A host that
 // does not probe the node waits kOthersAskWithin instead.
 //
+// It also times the limits `silence` and `no_client`, for a node whose own host has no deadline.
 // Requests that do not move prove a hang after `hang_after` while a client still waits for them,
 // and after DirectorWatch::given_up_after if their clients give up and the node had that time.
 //
@@ -14,10 +16,9 @@
 // `drain_timeout`, which is no proof of a hang.
 #pragma once
 
-#include <map>
 #include <optional>
-#include <string>
 
+#include "core/detect/record/work_record.h"
 #include "core/detect/requests/finding.h"
 #include "core/model/server_view.h"
 
@@ -29,8 +30,6 @@ class PendingRequests {
   static constexpr Duration kOthersAskWithin = std::chrono::minutes(2);
   /// An engine notices only between two steps that a client has left, and a CPU's step is long.
   static constexpr Duration kDropsWorkWithin = std::chrono::seconds(20);
-  /// `hang_after` counts from a canary's timeout, but no later than this after the last work.
-  static constexpr Duration kCanaryFailsWithin = std::chrono::seconds(90);
   /// For so long after a poll that missed requests, nothing is known of those that do not move.
   static constexpr Duration kUnseenFor = std::chrono::seconds(10);
   /// A request that was sent just before the node left may take so long to reach the gauges.
@@ -48,43 +47,34 @@ class PendingRequests {
     Duration given_up_after{0};  // DirectorWatch's, if clients give up; else zero
     BalancerSetting setting;
     bool has_peers = false;    // in traffic
-    Duration without_work{0};  // its requests have waited so long for any sign of work
+    Duration without_work{0};  // SilenceFinding::in_all
   };
 
   /// The fault for which the group wants to know (DirectorWatch::unfit). Nothing: it does not.
   void judged(std::optional<Outcome> cause, Time at);
   /// The node has a new process, which no earlier silence speaks against.
-  void restarted(Time at);
+  void restarted(Time at) { ran_ = awaited_ = cause_since_ = at; }
   void left_between_polls(Time at) { ran_ = at; }
-  /// Any sample of this host. `counted`: Judgement::counted.
-  void probed(const Sample& sample, Outcome counted);
   /// Sets `pending` and `idle`, by `view.admin`.
-  void describe(const Poll& poll, ServerView& view);
+  void describe(const WorkRecord& record, const Poll& poll, ServerView& view);
 
  private:
-  struct Timeouts {
-    Time first;
-    Time newest;
-  };
   struct Drain {
     Time since;
     Time busy_until;     // the gauges have shown requests, and speak until then
     bool empty = false;  // it stays so, since a later canary shows in the gauges too
   };
 
-  [[nodiscard]] bool is_confirmed(const Poll& poll) const;
-  [[nodiscard]] bool had_time(Time at) const;
-  [[nodiscard]] Pending pending(const Poll& poll, bool may_run) const;
+  void follow_drain(const CounterRecord& counters, ServerAdmin admin, Time at);
+  [[nodiscard]] bool is_confirmed(const ProbeRecord& probes, const Poll& poll) const;
+  [[nodiscard]] Pending pending(const ProbeRecord& probes, const Poll& poll, bool may_run) const;
 
   std::optional<Outcome> cause_;
   Time cause_since_;
-  std::optional<Time> probed_;                // the end of this host's newest probe
-  std::optional<Time> ran_;                   // the newest poll that found a request
-  Time awaited_;                              // the same, if that request was worth waiting for
-  std::map<Outcome, Time> failed_;            // when the newest probe with that outcome began
-  std::map<std::string, Timeouts> timeouts_;  // by probe: in a row
-  std::optional<Drain> drain_;                // it is out of traffic
-  bool hung_ = false;                         // by the previous poll
+  std::optional<Time> ran_;     // the newest poll that found a request
+  Time awaited_;                // the same, if that request was worth waiting for
+  std::optional<Drain> drain_;  // it is out of traffic
+  bool hung_ = false;           // by the previous poll
 };
 
 }  // namespace fettle::core

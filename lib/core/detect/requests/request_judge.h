@@ -7,7 +7,7 @@
 //
 // The tables on the left are parts of the node's WorkRecord (record/). JudgedNode runs that for one
 // node. An open breaker asks for a diversion, and a failed one changes the verdict. The group
-// applies the limits (repair/diversions.h). It also gets two answers from the same progress: is a
+// applies the limits (repair/diversions.h). It also gets two answers from the same record: is a
 // node whose probes fail busy or dead (probe_check.h), and would a restart cut a request
 // (pending.h)?
 //

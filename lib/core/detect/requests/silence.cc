@@ -6,13 +6,13 @@
 
 namespace fettle::core {
 
-void SilenceTest::update(const Progress& node, Time now) {
+void SilenceTest::update(const WorkRecord& record, Time now) {
+  const Progress& node = record.balancer.progress;
   const Progress::Waits& waits = node.waits();
   const Progress::Unanswered& unanswered = node.unanswered();
   const Progress::Newest& newest = node.newest();
-  stalled_ = stalled_ && newest.work <= work_.progress && waits.requests + unanswered.abandoned > 0;
   // Requests that have left a stall would still wait.
-  const bool left = stalled_ && unanswered.abandoned > 0;
+  const bool left = record.assessment.requests_stall == newest.work && unanswered.abandoned > 0;
   const Time silent = std::max(newest.work, now - waits.longest) + Progress::kTogether;
   // The first second of a prompt is a part of the usual pause.
   const double prompt = node.prompt_time(node.unread_bytes(silent)) - seconds_in(kDoubtAfter);
@@ -57,15 +57,13 @@ void SilenceTest::probed(const Sample& sample, Outcome counted, const Progress& 
   if (sample.from != From::Turn || sample.canary) return;
   readable_ = EngineCounters::of(sample).heartbeat.has_value();
   if (!sample.step.silent) counters_due_ = kNever;
-  counters_at_ = counted == Outcome::NoProgress ? std::min(counters_at_, at) : kNever;
-  // The other ranks go on, so the node has no pause.
-  rank_stands_ = sample.ranks.size() > 1 && node.watched(counters_at_, at) >= node.step_time(at);
 }
 
 /// `step`: twice the usual pause of streams. `sized`: the prompts' sizes are known. Else the engine
 /// may always be reading one chunk.
-bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, bool canary,
-                              Time now) const {
+bool SilenceTest::is_overdue(const WorkRecord& record, double step, bool sized, bool canary,
+                             Time now) const {
+  const Progress& node = record.balancer.progress;
   const double chunk = sized ? 0 : node.prompt_time(std::nullopt);
   const auto lasts = [&](Time since, double least) {
     const double seconds = node.watched(since, now);
@@ -73,9 +71,17 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
            seconds >= node.prompt_time(node.unread_bytes(since + Progress::kTogether));
   };
   const double second = seconds_in(kDoubtAfter), still = seconds_in(kStallsAfter);
-  const Time said = std::min(verdict_at_, counters_at_);
-  if (rank_stands_ || (said > work_.progress && work_.seconds >= still && lasts(said, 0)))
+
+  // A stall that this host or the cluster has found. Beside one rank the others go on, so the node
+  // has no pause then.
+  Time found = record.probes.stall_since();
+  if (node.counters().has_rank_still_for(kStallsAfter) &&
+      node.watched(found, node.counters().responded_at()) >= node.step_time(now))
     return true;
+  const std::optional<FailureStreak>& verdicts = record.balancer.verdicts;
+  if (verdicts && verdicts->outcome == Outcome::NoProgress)
+    found = std::min(found, verdicts->alike_since);
+  if (found > work_.progress && work_.seconds >= still && lasts(found, 0)) return true;
 
   // Counters that stand. Gauges may be stale, so a token that is due and a canary are work too.
   const Progress::Waits& waits = node.waits();
@@ -105,7 +111,7 @@ bool SilenceTest::shows_stall(const Progress& node, double step, bool sized, boo
   return lasts(waits.first_token, std::max({patience, unseen, 2 * work_.longest.at(now)}));
 }
 
-SilenceFinding SilenceTest::find(const WorkRecord& record, const Peers<SilenceTest>& peers,
+SilenceFinding SilenceTest::find(WorkRecord& record, const Peers<SilenceTest>& peers,
                                  double responses, const BalancerSetting& setting, bool canary,
                                  Time returned_at, Time now) {
   const Progress& node = record.balancer.progress;
@@ -120,9 +126,13 @@ SilenceFinding SilenceTest::find(const WorkRecord& record, const Peers<SilenceTe
   const double step =
       std::max({2 * learned(&SilenceTest::streams_), std::clamp(2 * unknown, 1.0, 2.0), least});
   const bool overdue = (work_.seconds > 0 && in_all_ >= seconds_in(setting.hang_after)) ||
-                       (!record.prepares() && shows_stall(node, step, sized, canary, now));
-  stalled_ = stalled_ || (overdue && now - work_.progress >= kDoubtAfter);
-  const bool at_once = stalled_ && setting.rescues;
+                       (!record.prepares() && is_overdue(record, step, sized, canary, now));
+  std::optional<Time>& overdue_after = record.balancer.overdue_after;
+  overdue_after.reset();
+  if (overdue && now - work_.progress >= kDoubtAfter) overdue_after = work_.progress;
+  if (overdue_after || record.assessment.requests_stall) record.assessment = assess(record);
+  const bool stalled = record.assessment.requests_stall.has_value();
+  const bool at_once = stalled && setting.rescues;
 
   const std::optional<double> theirs = most_peers_reach(peers, [](const SilenceTest& peer) {
     return std::max(peer.work_.seconds, peer.streams_.seconds);
@@ -130,11 +140,11 @@ SilenceFinding SilenceTest::find(const WorkRecord& record, const Peers<SilenceTe
   const Progress::Waits& waits = node.waits();
   const auto in_vain =
       node.unanswered().abandoned + (node.unanswered().canaries.count() > 0 ? 1 : 0);
-  SilenceFinding worst{.in_all = in_all_, .overdue = overdue, .stalled = stalled_};
+  SilenceFinding worst{.in_all = in_all_, .overdue = overdue, .stalled = stalled};
   for (const auto kind : {&SilenceTest::work_, &SilenceTest::streams_}) {
     const Pause& pause = this->*kind;
     if (pause.seconds == 0) continue;
-    SilenceFinding found{{}, 0, pause.seconds, in_all_, overdue, stalled_};
+    SilenceFinding found{{}, 0, pause.seconds, in_all_, overdue, stalled};
     // If nothing else has moved meanwhile, all requests stand still.
     found.requests = in_vain + (work_.progress <= pause.progress ? waits.requests : waits.streams);
     // The limit is 10 times the usual pause for one request, and twice for very many.
@@ -161,7 +171,7 @@ SilenceFinding SilenceTest::find(const WorkRecord& record, const Peers<SilenceTe
   }
   // A draining node gets no short requests, and its counters are read seldom. So without a sign of
   // a stall, a pause must reach its limit after the node's return to traffic.
-  if (!stalled_ && seconds_in(now - returned_at) < worst.limit)
+  if (!stalled && seconds_in(now - returned_at) < worst.limit)
     worst.level = std::min(worst.level, TestFinding::Doubt);
   return worst;
 }

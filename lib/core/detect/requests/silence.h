@@ -6,8 +6,9 @@
 // The next pause exceeds the longest of N with a chance of 1 in N + 1, and the limit is at least
 // twice that. `./dev sim --profile traffic` measures how often a healthy node reaches it.
 //
-// Silence only diverts, for a healthy engine is often silent. All else needs a stall: no work where
-// it is due, for longer than a step or a prompt takes.
+// Silence only diverts, for a healthy engine is often silent. All else needs a stall, which the
+// node's assessment decides. For that, the test enters in the record when work is overdue: none
+// comes where it is due, for longer than a step or a prompt takes.
 #pragma once
 
 #include <algorithm>
@@ -21,8 +22,8 @@ namespace fettle::core {
 struct SilenceFinding : TestFinding {
   std::uint64_t requests = 0;  // that stand still or were given up; a canary that timed out is one
   double seconds = 0, in_all = 0;  // of this pause; of all waiting since the last work
-  bool overdue = false;            // a sign of a stall is there now, if only at one model or rank
-  bool stalled = false;            // there was one, and the node has shown no work since
+  bool overdue = false;            // work is overdue now, if only at one model or rank
+  bool stalled = false;            // Assessment::requests_stall
   double usual = 0, limit = 0;     // seconds of a pause
 };
 
@@ -45,19 +46,18 @@ class SilenceTest {
     [[nodiscard]] double unexplained() const { return std::max(seconds - explained, 0.0); }
   };
 
-  /// To be called whenever `node` shows what waits, and for all nodes before find().
-  void update(const Progress& node, Time now);
+  /// To be called whenever `record` shows what waits, and for all nodes before find().
+  void update(const WorkRecord& record, Time now);
   /// Any probe of this host.
   void probed(const Sample& sample, Outcome counted, const Progress& node);
-  /// The verdict's cause is, or is not, that the node makes no progress.
-  void judged(bool stands, Time at) { verdict_at_ = stands ? std::min(verdict_at_, at) : kNever; }
   /// A reading of the engine's counters was called for, and will have begun by then.
   void expect_counters(Time by) {
     counters_due_ = readable_ ? std::min(counters_due_, by) : kNever;
   }
   /// `responses`: of the node and its peers so far. `canary`: one will give the engine work.
-  /// `returned_at`: when the node last came back into traffic.
-  SilenceFinding find(const WorkRecord& record, const Peers<SilenceTest>& peers, double responses,
+  /// `returned_at`: when the node last came back into traffic. It updates the record's
+  /// `overdue_after`, and with that its assessment.
+  SilenceFinding find(WorkRecord& record, const Peers<SilenceTest>& peers, double responses,
                       const BalancerSetting& setting, bool canary, Time returned_at, Time now);
   /// The pause in any sign of work.
   [[nodiscard]] const Pause& in_work() const { return work_; }
@@ -66,8 +66,8 @@ class SilenceTest {
 
  private:
   void count_wait(double seconds, Time until);
-  [[nodiscard]] bool shows_stall(const Progress& node, double step, bool sized, bool canary,
-                                 Time now) const;
+  [[nodiscard]] bool is_overdue(const WorkRecord& record, double step, bool sized, bool canary,
+                                Time now) const;
 
   Pause work_;  // the node's clock, which any work sets back
   Pause users_, streams_;
@@ -78,12 +78,9 @@ class SilenceTest {
   /// The present pause has reached this limit. It is learned as no longer, or one hang would make
   /// the node patient. Zero: requests have left in a stall.
   double limit_ = HUGE_VAL;
-  bool stalled_ = false;
-  Time verdict_at_ = kNever, counters_at_ = kNever;  // since when they say NoProgress
-  bool readable_ = false;                            // its counters were there at the newest probe
-  Time counters_due_ = kNever;                       // the next reading has waited since then
-  bool rank_stands_ = false;
-  Time rested_at_;  // its canary found no model loaded
+  bool readable_ = false;       // its counters were there at the newest probe
+  Time counters_due_ = kNever;  // the next reading has waited since then
+  Time rested_at_;              // its canary found no model loaded
 };
 
 }  // namespace fettle::core

@@ -20,7 +20,8 @@ class Sick {
   Pending look(bool runs, Duration later = seconds(1)) {
     now = now + later;
     ServerView view;
-    requests.describe({.at = now,
+    requests.describe(record,
+                      {.at = now,
                        .runs = runs,
                        .served_at = moved,
                        .stands_since = stands_since,
@@ -32,10 +33,11 @@ class Sick {
     return view.pending;
   }
   void probe(Outcome outcome, Duration took, From from = From::Turn) {
-    requests.probed({.node = "a", .probe = "p", .at = now + -took, .latency = took, .from = from},
-                    outcome);
+    record.probes.count(
+        {.node = "a", .probe = "p", .at = now + -took, .latency = took, .from = from}, outcome);
   }
 
+  WorkRecord record;
   PendingRequests requests;
   Time moved, missed;
   Time stands_since = kNever;
@@ -62,8 +64,8 @@ TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEn
 TEST(PendingRequests, ACanaryThatCameLateDoesNotPostponeHangAfter) {
   Sick node(Outcome::Timeout);
   node.last_work = node.now - minutes(6);
-  EXPECT_EQ(node.look(true, minutes(5)), Pending::Running);
-  EXPECT_EQ(node.look(true, seconds(30)), Pending::Hung);
+  EXPECT_EQ(node.look(true, minutes(4) - seconds(1)), Pending::Running);
+  EXPECT_EQ(node.look(true), Pending::Hung);
 }
 
 TEST(PendingRequests, HangAfterGoesOnWhenTheCanaryConfirmsCountersThatStand) {

@@ -18,7 +18,9 @@ class ProbesFail : public testing::Test {
     after(seconds(1));
   }
   void probe(Outcome outcome) {
-    judge.probed("a", {.node = "a", .probe = "live", .outcome = outcome, .at = now}, outcome);
+    const Sample sample{.node = "a", .probe = "live", .outcome = outcome, .at = now};
+    judge.record().probed(sample, outcome);
+    judge.probed("a", sample, outcome);
   }
   void begin(const std::string& node) {
     look.requests->running.push_back({.id = ++ids, .server = node, .speaks = true});

@@ -10,8 +10,13 @@ inline void enter_counters(const ServiceRecord& service, const Sample& sample) {
     service.nodes.find(sample.node)->counters.take(sample);
 }
 
+inline void enter_sample(const ServiceRecord& service, const Sample& sample, Outcome counted) {
+  enter_counters(service, sample);
+  service.nodes.find(sample.node)->probes.count(sample, counted);
+}
+
 inline bool probed(UserRequests& requests, const Sample& sample, Outcome counted) {
-  enter_counters(requests.record(), sample);
+  enter_sample(requests.record(), sample, counted);
   return requests.probed(sample, counted);
 }
 

@@ -26,14 +26,18 @@ bool stays_clear(Fleet& fleet, Duration length) {
   }) == kNever;
 }
 
-void says(Fleet& fleet, From from, Outcome counted, Values readings, std::size_t ranks = 0) {
+void says(Fleet& fleet, From from, Outcome counted, Values readings,
+          const std::vector<double>& heartbeats_of_ranks = {}) {
   Sample sample{.node = "a",
                 .probe = "p",
                 .outcome = Outcome::Pass,
                 .at = fleet.now,
                 .readings = std::move(readings),
                 .from = from};
-  for (std::size_t rank = 0; rank < ranks; ++rank) sample.ranks[std::to_string(rank)] = {};
+  for (const double heartbeat : heartbeats_of_ranks) {
+    const std::string rank = std::to_string(sample.ranks.size());
+    sample.ranks[rank] = {{kHeartbeat, heartbeat}, {kRunning, 1.0}};
+  }
   probed(fleet.requests, sample, counted);
 }
 
@@ -201,6 +205,19 @@ TEST(Stall, CountersThatStandWithRequestsThatOweNoTokens) {
   EXPECT_LE(fleet.until_named(minutes(1)), seconds(5));
 }
 
+TEST(Stall, TheAssessmentHasItUntilTheNodeWorksAgain) {
+  Fleet fleet({.counters = false});
+  const Assessment& assessment = fleet.requests.record().nodes.find("a")->assessment;
+  fleet.nodes[0].hangs = true;
+  ASSERT_LE(fleet.until_named(minutes(1)), seconds(3));
+  fleet.run(seconds(2));
+  EXPECT_EQ(assessment.state, Assessment::State::Stalled);
+  EXPECT_EQ(assessment.evidence, Assessment::Evidence::Requests);
+  fleet.nodes[0].hangs = false;
+  fleet.run(seconds(5));
+  EXPECT_NE(assessment.state, Assessment::State::Stalled);
+}
+
 TEST(Stall, StreamsThatStopWhileTheCountersCannotBeRead) {
   Fleet fleet;
   fleet.nodes[0].hangs = fleet.nodes[0].blocks = true;
@@ -258,12 +275,13 @@ TEST(Stall, AVerdictByOtherObserversCountsAfterThePromptsTime) {
 
 TEST(Stall, OneRankThatStandsBesideOthersThatWork) {
   Fleet fleet({.counters = false});
-  for (int i = 0; i < 3; ++i) {
-    says(fleet, From::Turn, Outcome::NoProgress, {}, 2);
+  for (const double steps : {1.0, 2.0, 3.0, 4.0, 5.0}) {
+    const Outcome counted = steps < 3 ? Outcome::Pass : Outcome::NoProgress;
+    says(fleet, From::Turn, counted, {{kHeartbeat, steps}}, {1, steps});
     fleet.run(seconds(5));
   }
   EXPECT_TRUE(fleet.is_named(0));
-  says(fleet, From::Turn, Outcome::Pass, {}, 2);
+  says(fleet, From::Turn, Outcome::Pass, {{kHeartbeat, 7.0}}, {2, 6});
   fleet.run(seconds(1));
   EXPECT_FALSE(fleet.is_named(0));
 }
@@ -284,7 +302,6 @@ TEST(Stall, AFrozenNodeWhoseStreamTheGatewayHasMovedDoesNotStayBusy) {
     WorkRecord record;
     Progress& node = record.balancer.progress;
     SilenceTest silence;
-    ProbeCheck check;
     node.ended({.ending = Ending::Whole, .speaks = true}, start);
     node.ended({.ending = Ending::Left,
                 .speaks = true,
@@ -295,9 +312,9 @@ TEST(Stall, AFrozenNodeWhoseStreamTheGatewayHasMovedDoesNotStayBusy) {
                start + seconds(3));
     Evidence evidence = Evidence::None;
     for (Time now = start + seconds(3); now < start + seconds(40); now = now + seconds(1)) {
-      silence.update(node, now);
-      check.probed("live", Outcome::Timeout, now);
-      evidence = check.evidence(record, silence, {}, now, now);
+      silence.update(record, now);
+      record.probes.count({.probe = "live", .at = now}, Outcome::Timeout);
+      evidence = evidence_at(record, silence, {}, now, now);
     }
     EXPECT_EQ(evidence == Evidence::Answers, !overtaken) << "it may work on what a client has left";
   }
@@ -321,14 +338,14 @@ TEST(Stall, WaitsOfUsersAndCanariesAddUpAndCountOnceWhereTheyOverlap) {
       now = now + seconds(1);
       node.counted({}, server, now);
       node.not_listed();
-      silence.update(node, now);
+      silence.update(record, now);
     }
     silence.probed(canary, canary.outcome, node);
     node.probed(canary);
-    silence.update(node, now);
+    silence.update(record, now);
     return silence.find(record, {}, 0, {}, true, Time{}, now).in_all;
   };
-  silence.update(node, now = now + seconds(1));
+  silence.update(record, now = now + seconds(1));
   EXPECT_NEAR(waited_after_canary(1), 60, 0.5);
   node.excuse();
   now = now + minutes(10);
