@@ -325,7 +325,9 @@ void follow_start(Applying& ap, const ServiceSpec& service, const std::string& n
   if (lives) confirm_loading(ap.state, service, node);
   follow_harm(ap, node, *spec);
 
-  const bool ready = !is_unready(node);
+  // Responses may outweigh a health path that waits (health/backlog.h).
+  const bool ready =
+      !is_unready(node) || (verdict == Verdict::Healthy && node.backlog_until != Time{});
   const bool serves = ready && (verdict == Verdict::Healthy || verdict == Verdict::Degraded);
   if (serves) {
     note_service(ap.state, service, node);

@@ -16,7 +16,7 @@ bool processes_rest(const WorkRecord& node, Time now) {
                         node.probes.canary_passed_at == Time{};
   const bool is_idle = activity.idle_for >= Standstill::kStandsAfter && !activity.prepares &&
                        (piles_up || !activity.may_be_proxy);
-  return (is_idle || activity.is_stuck) && now - activity.read_at < RequestLedger::kSpread;
+  return (is_idle || node.is_stuck()) && now - activity.read_at < RequestLedger::kSpread;
 }
 
 }  // namespace
