@@ -12,6 +12,7 @@
 #include "core/paging/node_text.h"
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/slow_restart.h"
 #include "core/repair/unwatched_units.h"
 #include "core/state/time_words.h"
 #include "spec/advised_commands.h"
@@ -193,6 +194,9 @@ class ServiceReader {
       const core::NextAct next = core::next_act(state_, service_.nodes.front().name);
       restarts = next.restarts;
       about = {.next = restarts ? next.text : "No restart is due while its health checks pass."};
+      const core::DeadModelOutlook dead = core::dead_model_outlook(state_, service_.name);
+      if (!restarts && !dead.text.empty()) about.next = dead.text;
+      restarts = restarts || dead.restarts;
     }
     if (is_open) add_diagnosis(state_, state_.incidents.at(id->second), about);
     if (about.to_do.empty() && !restarts)
@@ -230,8 +234,13 @@ class ServiceReader {
                    is_slow ? "Fettle keeps measuring." : "Fettle has no repair planned.",
                    is_slow ? "Check its load and its log." : "See which: fettle requests"};
       all.users = is_slow ? "Requests are served, but slowly." : "Some requests fail.";
-      if (!is_slow) return;
+      if (!is_slow) break;
     }
+    const core::DeadModelOutlook dead = core::dead_model_outlook(state_, service_.name);
+    if (dead.text.empty()) return;
+    all.about = {Condition::Impaired, "fails some requests", all.about.cause, dead.text,
+                 "See which: fettle requests"};
+    all.users = "Some requests get nothing.";
   }
 
   /// Without a leader nothing restores an isolated node, but the gateway uses it as a last resort.

@@ -14,6 +14,7 @@ void MemberReport::merge(MemberReport other) {
   bypassed.merge(other.bypassed);
   slow.merge(other.slow);
   restarts.merge(other.restarts);
+  dead_models.merge(other.dead_models);
   start_obstacles.merge(other.start_obstacles);
   dropped_jobs.merge(other.dropped_jobs);
   own_restarts.merge(other.own_restarts);

@@ -108,6 +108,9 @@ struct MemberReport {
 
   std::map<ServicePart, std::string> slow;         // the texts of warnings; a part is a node
   std::map<std::string, RestartRequest> restarts;  // by node; only that of its own host counts
+  /// By node: a clause on a dead model that is suspected, or confirmed. Its restart is requested
+  /// once it is confirmed, so until then no alert may deny a repair.
+  Texts dead_models;
   Texts start_obstacles;  // by node: why it might not start again, as a clause
   std::map<std::string, DroppedJobsReport> dropped_jobs;  // by node
 

@@ -9,6 +9,7 @@
 #include "core/paging/cause_text.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/slow_restart.h"
 #include "core/state/hold.h"
 #include "core/state/in_place.h"
 
@@ -62,8 +63,9 @@ AlertTask task_for_outage(const State& state, const Incident& outage) {
   const std::string& service = outage.service;
   const bool is_planned =
       is_gap_planned(state, service) && state.now < planned_gap_ends(state, service);
-  return is_planned || node_due_for_restart(state, service) != nullptr ? AlertTask::Repairing
-                                                                       : AlertTask::Needed;
+  const bool restarts = node_due_for_restart(state, service) != nullptr ||
+                        dead_model_outlook(state, service).restarts;
+  return is_planned || restarts ? AlertTask::Repairing : AlertTask::Needed;
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "core/health/incidents.h"
+#include "core/health/outages.h"
 #include "core/paging/alert_task.h"
 #include "core/paging/alert_text.h"
 #include "core/paging/cause_text.h"
@@ -12,6 +13,7 @@
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/slow_restart.h"
 
 namespace fettle::core {
 namespace incident_summary {
@@ -94,8 +96,10 @@ IncidentSummary of_outage(const State& state, const Incident& outage) {
             as_sentence(outage.ended)};
   }
   const std::string cause = cause_text(state, outage);
+  const std::string dead_model = dead_model_outlook(state, outage.service).text;
   IncidentSummary summary{outage_in_words(state, outage),
-                          cause.empty() ? "No error is known." : cause, "No repair is due."};
+                          cause.empty() ? "No error is known." : cause,
+                          dead_model.empty() ? "No repair is due." : dead_model};
   if (const NodeSpec* due = node_due_for_restart(state, outage.service))
     summary.action = next_act(state, due->name).text;
   const std::vector<const Incident*> nodes = subject_of(state, {outage.id}).nodes;
@@ -123,8 +127,11 @@ IncidentSummary summary_of(const State& state, const Incident& incident) {
   if (is_any_outage(incident)) return of_outage(state, incident);
   if (incident.node.empty()) {
     const bool repeats = incident.ended.contains(incident.reason);
+    std::string repair =
+        is_loss_warning(state, incident) ? dead_model_outlook(state, incident.service).text : "";
+    if (repair.empty()) repair = "It has no repair of its own.";
     return {"This incident counts no requests.", as_sentence(incident.reason),
-            !incident.resolved_at ? "It has no repair of its own."
+            !incident.resolved_at ? repair
             : repeats             ? "It is solved."
                                   : as_sentence(incident.ended)};
   }

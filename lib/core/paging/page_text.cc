@@ -20,6 +20,7 @@
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
+#include "core/repair/slow_restart.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 #include "core/state/time_words.h"
@@ -83,6 +84,8 @@ std::string trouble_advice(const State& state, const Incident& incident) {
       return "To do: check the load balancer, and run `fettle doctor` on its host.";
     case Trouble::Address:
       return "To do: correct the address that is wrong.";
+    case Trouble::Losses:
+      return dead_model_outlook(state, about.service).text;
     default:
       return "";
   }
@@ -225,6 +228,8 @@ std::string advice_without_fault(const State& state, const Incident& outage) {
     return (only != nullptr ? "It" : due->name) + " is idle, although it has work. " +
            next_act(state, due->name).text;
   }
+  if (DeadModelOutlook dead = dead_model_outlook(state, outage.service); !dead.text.empty())
+    return std::move(dead.text);
   std::string log = only != nullptr ? log_sentence(state, *only, false) : "";
   if (has_advice(state, outage)) return log;
   if (only != nullptr) return "Its probes pass, so no repair is due. To do: find the cause. " + log;

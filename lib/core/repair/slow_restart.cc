@@ -1,6 +1,7 @@
 #include "core/repair/slow_restart.h"
 
 #include <algorithm>
+#include <format>
 #include <optional>
 #include <utility>
 
@@ -129,8 +130,12 @@ void begin(Applying& ap, const std::string& name, const std::string& why) {
   const std::vector<std::string> unit = unit_of(ap.state, name);
   PlaybookSpec playbook = restart_playbook(ap.state.spec, {unit});
   playbook.name = "builtin-slow-restart";
-  for (StepSpec& step : playbook.steps) {  // no operator waits to be asked
-    if (step.declared.means.does == Does::AwaitIdle) step.on_failure = OnFailure::Continue;
+  // Short responses end in this time, and the host sees a long one.
+  constexpr Duration kDrainBesideDeadModel = std::chrono::seconds(10);
+  for (StepSpec& step : playbook.steps) {
+    if (step.declared.means.does != Does::AwaitIdle) continue;
+    step.on_failure = OnFailure::Continue;  // no operator waits to be asked
+    if (has_dead_model(ap.state, name)) step.timeout = kDrainBesideDeadModel;
   }
   if (!ap.state.spec.route.receiver.empty()) playbook.steps.push_back(notice_step(ap.state));
   for (const std::string& member : unit) {
@@ -164,6 +169,30 @@ void update_warning(Applying& ap, const std::string& name) {
 
 bool is_slow_restart(const State& state, const Run& run) {
   return state.nodes.contains(run.node) && state.nodes.at(run.node).slow_restart == run.id;
+}
+
+bool has_dead_model(const State& state, const std::string& name) {
+  const RestartRequest* request = slow_restart::requested(state, name);
+  return state.level >= kGateAssessment && request != nullptr &&
+         request->cause == RestartCause::DeadModel;
+}
+
+DeadModelOutlook dead_model_outlook(const State& state, const std::string& service) {
+  const ServiceSpec* spec = find_service(state.spec, service);
+  if (state.level < kGateAssessment || spec == nullptr) return {};
+  for (const NodeSpec& node : spec->nodes) {
+    const MemberReport* report = slow_restart::host_report(state, node.name);
+    const std::string* sign =
+        report == nullptr ? nullptr : find_entry(report->dead_models, node.name);
+    if (sign == nullptr || !state.nodes.contains(node.name)) continue;
+    const bool has_begun = slow_restart::open_run(state, state.nodes.at(node.name)) != nullptr;
+    const bool restarts = has_begun || !slow_restart::why_not(state, node.name);
+    const std::string next = restarts && !has_begun
+                                 ? "Fettle restarts it once if that lasts for about 2 minutes."
+                                 : slow_restart_outlook(state, node.name);
+    return {.text = std::format("At {}, {}. {}", node.name, *sign, next), .restarts = restarts};
+  }
+  return {};
 }
 
 void withdraw_slow_restart(Applying& ap, const std::string& name) {

@@ -1,6 +1,7 @@
-// The one planned restart of a node that still responds, but far too slowly, from the CPU, or only
-// with 503. The node's host has the evidence and asks for it (MemberReport::restarts). It runs as
-// `fettle restart` does, with the same limits. Steps of apply().
+// The one planned restart of a node that still responds, but far too slowly, from the CPU, only
+// with 503, or not for one of its models. The node's host has the evidence and asks for it
+// (MemberReport::restarts). It runs as `fettle restart` does, with the same limits. Steps of
+// apply().
 #pragma once
 
 #include <string>
@@ -16,6 +17,16 @@ void withdraw_slow_restart(Applying& ap, const std::string& node);
 void consider_slow_restart(Applying& ap, const std::string& node);
 
 bool is_slow_restart(const State& state, const Run& run);
+/// The node's host asks for a restart because of a dead model. That model's requests never end, so
+/// the restart awaits no idle moment. The host withdraws its request while other work runs.
+bool has_dead_model(const State& state, const std::string& node);
+
+/// What becomes of the node of a service at which a dead model is suspected or confirmed.
+struct DeadModelOutlook {
+  std::string text;  // sentences; empty: there is no such node
+  bool restarts = false;
+};
+DeadModelOutlook dead_model_outlook(const State& state, const std::string& service);
 
 /// For an alert about such a node: whether Fettle restarts it, or what an operator can do.
 std::string slow_restart_outlook(const State& state, const std::string& node);

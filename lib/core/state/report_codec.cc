@@ -32,7 +32,8 @@ constexpr std::string_view kRestartCause = "restart-cause/";
 constexpr std::string_view kDroppedJobs = "dropped-jobs/";
 
 /// The fields that are plain texts by one name.
-constexpr std::array<std::pair<std::string_view, Texts MemberReport::*>, 4> kTextFields{{
+constexpr std::array<std::pair<std::string_view, Texts MemberReport::*>, 5> kTextFields{{
+    {"dead-model/", &MemberReport::dead_models},
     {"bypass/", &MemberReport::bypassed},
     {"start/", &MemberReport::start_obstacles},
     {"restarted/", &MemberReport::own_restarts},

@@ -1,4 +1,6 @@
 // The one restart of a slow node (repair/slow_restart.h).
+#include "core/repair/slow_restart.h"
+
 #include <gtest/gtest.h>
 
 #include "core/model/slow_limits.h"
@@ -138,6 +140,26 @@ TEST(SlowRestart, GoesOnAfterItsDrain) {
   is_done(story, kIsolate, "a");
   story.pass(minutes(5));
   EXPECT_EQ(units_of(story, kRestartUnit), Names{"a.service"});
+}
+
+TEST(SlowRestart, ForADeadModelIsAnnouncedAndAwaitsNoneOfItsRequests) {
+  EngineStory story = units_healthy(slow_spec());
+  const auto outlook = [&] { return dead_model_outlook(story.engine.state(), "chat"); };
+  EXPECT_EQ(outlook().text, "");
+  report(story, &MemberReport::dead_models, {"a", "requests wait"}, true);
+  EXPECT_TRUE(story.engine.state().runs.empty());
+  EXPECT_EQ(outlook().text,
+            "At a, requests wait. Fettle restarts it once if that lasts for about 2 minutes.");
+  report(story, &MemberReport::restarts, {"a", {RestartCause::DeadModel, "requests wait"}}, true);
+  is_done(story, kIsolate, "a");
+  story.pass(std::chrono::seconds(11));
+  EXPECT_EQ(story.performed.back().action, kRestartUnit);
+
+  EngineStory off = units_healthy(unit_spec({"a"}));
+  report(off, &MemberReport::dead_models, {"a", "requests wait"}, true);
+  const DeadModelOutlook none = dead_model_outlook(off.engine.state(), "chat");
+  EXPECT_FALSE(none.restarts);
+  EXPECT_TRUE(none.text.contains("`restart_slow` is off")) << none.text;
 }
 
 TEST(SlowRestart, NeedsNoTrafficAndTakesOneNodeAtATime) {

@@ -25,6 +25,7 @@ std::optional<Hold> idle_moment_hold(const State& state, const Run& run) {
   if (until <= state.now || step.attempt > 0 || holds_out(state, run) ||
       run.playbook == kOperatorStop)
     return std::nullopt;
+  if (is_slow_restart(state, run) && has_dead_model(state, run.node)) return std::nullopt;
   for (const StepProgress& leaves : run.steps | std::views::drop(run.step)) {
     if (leaves.means.does != Does::TakeOut) break;
     if (!is_only_node(state, leaves.node) || cuts_answers(state, leaves.node)) continue;
