@@ -12,7 +12,6 @@ namespace fettle::cli::setup {
 namespace moving {
 namespace {
 
-constexpr const char* kLoopback = "127.0.0.1";
 constexpr const char* kNameIt = " Name the clients' address with --listen.";
 
 using Setting = spec::EngineSetting;
@@ -76,22 +75,19 @@ std::pair<std::string, std::string> host_and_port_in(const std::string& value,
 /// A command that runs a known engine, perhaps through others such as `env` or `uv run`.
 class KnownCommand {
  public:
-  static std::optional<KnownCommand> find(const Words& command, const spec::Engines& engines,
+  static std::optional<KnownCommand> find(const Words& command, const InPlaceWish& wish,
                                           const InPlaceHost& host) {
     for (std::size_t i = 0; i < command.size(); ++i) {
-      for (const Profile& profile : engines) {
+      for (const Profile& profile : wish.engines) {
         if (!can_be_set(profile.second.port) && !can_be_set(profile.second.address)) continue;
         const std::size_t size = program_size(profile.second, std::span(command).subspan(i));
-        if (size > 0) return KnownCommand(profile, command, i + size, host);
+        if (size > 0) return KnownCommand(profile, command, i + size, host, wish.help);
       }
     }
     return std::nullopt;
   }
 
   [[nodiscard]] const std::string& profile() const { return profile_; }
-  [[nodiscard]] bool moves_host() const {
-    return can_be_set(engine_.host) || can_be_set(engine_.address);
-  }
 
   [[nodiscard]] Status check() const {
     if (!value_of(engine_.certificate).empty()) {
@@ -172,12 +168,13 @@ class KnownCommand {
  private:
   /// `first`: the place of the engine's first argument.
   KnownCommand(const Profile& profile, const Words& command, std::size_t first,
-               const InPlaceHost& host)
+               const InPlaceHost& host, std::optional<EngineHelp> known_help)
       : profile_(profile.first),
         engine_(profile.second),
         program_(command.begin(), command.begin() + static_cast<std::ptrdiff_t>(first)),
         arguments_(command.begin() + static_cast<std::ptrdiff_t>(first), command.end()),
         host_(host),
+        known_help_(known_help),
         settings_(engine_, command_on(host, command), first) {}
 
   /// By a flag if there is one, since that wins over the variable.
@@ -201,8 +198,7 @@ class KnownCommand {
         core::parse_address(engine_.address.otherwise).value_or(core::Address{}));
   }
 
-  /// An older release reads no `config_files`, so their address would open it without their key. A
-  /// release that reads one names it when it prints its help. Without a help, the files count.
+  /// An older release reads no `config_files`, so their address would open it without their key.
   [[nodiscard]] std::pair<std::string, std::string> host_and_port_in_force(InPlace& plan) const {
     spec::Engine older = engine_;
     older.config_files.clear();
@@ -211,13 +207,18 @@ class KnownCommand {
     auto without = host_and_port({older, command_on(host_, command), program_.size()});
     auto with = host_and_port(settings_);
     if (with == without) return with;
+    plan.ignores_files = ignores_files();
+    return plan.ignores_files ? without : with;
+  }
+
+  /// A release that reads one of `config_files` names it in its help. Without a help, they count.
+  [[nodiscard]] bool ignores_files() const {
+    if (known_help_) return known_help_->ignores_files;
     const std::string text = help();
     const auto is_named = [&](const std::string& path) {
       return text.contains(path.substr(path.rfind('/') + 1));
     };
-    plan.ignores_files =
-        text.contains("--help") && std::ranges::none_of(engine_.config_files, is_named);
-    return plan.ignores_files ? without : with;
+    return text.contains("--help") && std::ranges::none_of(engine_.config_files, is_named);
   }
 
   [[nodiscard]] std::string help() const {
@@ -233,6 +234,7 @@ class KnownCommand {
   /// A profile has no default port if that depends on the release.
   [[nodiscard]] std::string port_in_help() const {
     if (engine_.port.flags.empty()) return "";
+    if (known_help_) return std::to_string(known_help_->default_port);
     for (const std::string& line : split(help(), "\r\n")) {
       if (line.starts_with(engine_.port.flags.front() + " ") && line.contains("(default: "))
         return split(line, " )").back();
@@ -277,18 +279,9 @@ class KnownCommand {
   Words program_;  // up to the engine's arguments
   Words arguments_;
   const InPlaceHost& host_;
+  std::optional<EngineHelp> known_help_;
   spec::EngineSettings settings_;
 };
-
-/// `${port}` belongs to a shell.
-std::string with_port(std::string text, std::uint16_t port) {
-  for (std::size_t at = text.find(kPortPlaceholder); at != std::string::npos;
-       at = text.find(kPortPlaceholder, at + 1)) {
-    if (at == 0 || text[at - 1] != '$')
-      text.replace(at, kPortPlaceholder.size(), std::to_string(port));
-  }
-  return text;
-}
 
 }  // namespace
 }  // namespace moving
@@ -299,15 +292,34 @@ Words InPlace::addresses() const {
   return all;
 }
 
+std::string with_placeholder(std::string text, std::string_view placeholder,
+                             const std::string& value) {
+  for (std::size_t at = text.find(placeholder); at != std::string::npos;
+       at = text.find(placeholder, at + 1)) {
+    if (at == 0 || text[at - 1] != '$') text.replace(at, placeholder.size(), value);
+  }
+  return text;
+}
+
 InPlace fill_placeholders(const Words& command,
                           const std::map<std::string, std::string>& environment,
-                          std::uint16_t port) {
-  InPlace plan{.engine = {moving::kLoopback, port}};
-  for (const std::string& word : command) plan.command.push_back(moving::with_port(word, port));
+                          const core::Address& engine) {
+  InPlace plan{.engine = engine};
+  const std::string port = std::to_string(engine.port);
+  for (const std::string& word : command)
+    plan.command.push_back(with_placeholder(word, kPortPlaceholder, port));
   for (const auto& [name, value] : environment) {
     // Other programs have templates in variables too, such as VS Code's URLs.
     if ((":" + value).ends_with(":" + std::string(kPortPlaceholder)))
-      plan.variables[name] = moving::with_port(value, port);
+      plan.variables[name] = with_placeholder(value, kPortPlaceholder, port);
+  }
+  if (plan.command == command && plan.variables.empty()) return plan;
+  for (std::string& word : plan.command)
+    word = with_placeholder(word, kHostPlaceholder, engine.host);
+  for (auto& [name, value] : plan.variables)
+    value = with_placeholder(value, kHostPlaceholder, engine.host);
+  for (const auto& [name, value] : environment) {
+    if (value == kHostPlaceholder) plan.variables[name] = engine.host;
   }
   return plan;
 }
@@ -352,20 +364,20 @@ Status check_trust(const spec::Engine& profile, const std::vector<core::Address>
 
 Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) {
   FETTLE_CHECK(check_not_worker(wish.command, host));
-  InPlace plan = fill_placeholders(wish.command, host.environment, wish.free_port);
-  plan.engine.host = wish.engine_host;
+  InPlace plan =
+      fill_placeholders(wish.command, host.environment, {wish.engine_host, wish.free_port});
   if (wish.listen) plan.listen = {*wish.listen};
   const bool has_placeholder = plan.command != wish.command || !plan.variables.empty();
   if (has_placeholder && !wish.listen) {
     return moving::refusal(std::string("with {port}, the former port is not known.") +
                            moving::kNameIt);
   }
-  const auto known = moving::KnownCommand::find(plan.command, wish.engines, host);
+  const auto known = moving::KnownCommand::find(plan.command, wish, host);
   if (!known && !has_placeholder) {
     return moving::refusal(
         "the command runs no known engine, so Fettle cannot move it. Write {port} for its port, in "
         "an argument or a variable, as in: fettle up --in-place --listen 127.0.0.1:8000 -- "
-        "./serve --host 127.0.0.1 --port {port}");
+        "./serve --host {host} --port {port}");
   }
   if (known) {
     FETTLE_CHECK(known->check());
@@ -379,12 +391,6 @@ Result<InPlace> plan_in_place(const InPlaceWish& wish, const InPlaceHost& host) 
   if (core::is_loopback(plan.listen.front().host)) return plan;
   plan.warnings.emplace_back(
       "The engine sees this host's address for all remote clients. X-Forwarded-For has theirs.");
-  if (!(known && known->moves_host())) {
-    plan.warnings.push_back(
-        std::string(known ? "Its profile" : "{port}") +
-        " moves only the port. Let the command listen on 127.0.0.1, or clients can "
-        "bypass the gateway.");
-  }
   return plan;
 }
 

@@ -27,6 +27,15 @@ namespace fettle::cli::setup {
 /// Stands for the engine's new port: anywhere in a word of the command, or as a variable's whole
 /// value or its end after a colon.
 inline constexpr std::string_view kPortPlaceholder = "{port}";
+/// Stands for the engine's new host, in a command that also has kPortPlaceholder: anywhere in a
+/// word or in a variable with that, or as a variable's whole value.
+inline constexpr std::string_view kHostPlaceholder = "{host}";
+
+/// What a plan needs of the engine's `--help`.
+struct EngineHelp {
+  std::uint16_t default_port = 0;
+  bool ignores_files = false;  // as in InPlace
+};
 
 struct InPlaceWish {
   Words command;
@@ -34,6 +43,7 @@ struct InPlaceWish {
   std::optional<core::Address> listen;  // `--listen`, if it was given: it names the former address
   spec::Engines engines = spec::builtin_engines();  // their profiles say how each one is moved
   std::string engine_host = "127.0.0.1";  // in a cluster, other hosts must reach the engine
+  std::optional<EngineHelp> help;         // absent: the engine's program is run for it, if needed
 };
 
 /// What a plan needs to know of the host. Each function returns nothing if it fails.
@@ -60,10 +70,14 @@ struct InPlace {
   [[nodiscard]] Words addresses() const;
 };
 
-/// Only writes `port` for each kPortPlaceholder. It sets `engine`, `command` and `variables`.
+/// `text` with `value` for each `placeholder`. One after a `$` belongs to a shell, and stays.
+std::string with_placeholder(std::string text, std::string_view placeholder,
+                             const std::string& value);
+
+/// Only writes that address for the two placeholders. It sets `engine`, `command` and `variables`.
 InPlace fill_placeholders(const Words& command,
                           const std::map<std::string, std::string>& environment,
-                          std::uint16_t port);
+                          const core::Address& engine);
 
 /// The command as it would run on that host, which must outlive the result. It resolves no name.
 core::RunningCommand command_on(const InPlaceHost& host, Words command);

@@ -453,10 +453,4 @@ Result<Found> look(const Options& options) {
   return found;
 }
 
-spec::MemberFile host_configuration() {
-  const std::string text = io::read_file(kMemberPath, spec::kFileBytesMax).value_or("");
-  return spec::parse_member({kMemberPath, text}, io::host_name())
-      .member.value_or(spec::MemberFile{});
-}
-
 }  // namespace fettle::cli::setup

@@ -14,9 +14,6 @@ Result<Found> look(const Options& options);
 /// The text of one of Fettle's files. Absent: the file does not exist.
 Result<std::optional<std::string>> read_if_there(const std::string& path);
 
-/// With the defaults if the file is wrong or gone.
-spec::MemberFile host_configuration();
-
 /// Empty if it cannot be read: a process may end at any time.
 std::string read_proc(const std::string& path);
 

@@ -39,14 +39,16 @@ std::string wrapped(const std::string& prefix, const std::string& text) {
   return lines + prefix + line + "\n";
 }
 
-std::string shell_word(const std::string& text) {
+std::string shell_word(const std::string& text) { return exact_shell_word(printable(text)); }
+
+std::string exact_shell_word(const std::string& text) {
   const bool plain = std::ranges::all_of(text, [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
            std::string_view("0123456789/:._-").contains(c);
   });
   if (plain && !text.empty()) return text;
   std::string quoted = "'";
-  for (const char c : printable(text)) quoted += c == '\'' ? "'\\''" : std::string(1, c);
+  for (const char c : text) quoted += c == '\'' ? "'\\''" : std::string(1, c);
   return quoted + "'";
 }
 
@@ -58,6 +60,24 @@ std::string quoted_unit_word(const std::string& text) {
     quoted.append(c == '$' || c == '%' ? 2 : 1, c);
   }
   return quoted + '"';
+}
+
+/// Within double quotes, systemd reads only these escapes.
+std::string variable_line(const std::string& name, const std::string& value) {
+  std::string line = name + "=\"";
+  for (const char c : value) {
+    if (std::string_view("\"\\`$").contains(c)) line += '\\';
+    line += c;
+  }
+  return line + "\"\n";
+}
+
+std::vector<char*> exec_array_of(Words& words) {
+  std::vector<char*> all;
+  all.reserve(words.size() + 1);
+  for (std::string& word : words) all.push_back(word.data());
+  all.push_back(nullptr);
+  return all;
 }
 
 }  // namespace fettle::cli::setup

@@ -33,7 +33,16 @@ std::string wrapped(const std::string& prefix, const std::string& text);
 /// Quoted for a shell, where that is needed.
 std::string shell_word(const std::string& text);
 
+/// The same, but it keeps control characters, as in a command of several lines.
+std::string exact_shell_word(const std::string& text);
+
 /// Quoted for a command in a systemd unit, where that is needed, with `%` and `$` protected.
 std::string quoted_unit_word(const std::string& text);
+
+/// One line of a unit's `EnvironmentFile=`.
+std::string variable_line(const std::string& name, const std::string& value);
+
+/// For exec, with a null at the end. The words must outlive it.
+std::vector<char*> exec_array_of(Words& words);
 
 }  // namespace fettle::cli::setup

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/commands/release.h"
 #include "cli/commands/service.h"
+#include "cli/commands/system_fettled.h"
 #include "cli/commands/systemd_reload.h"
 #include "cli/setup/found.h"
 #include "cli/setup/look.h"
@@ -67,7 +68,7 @@ void add_system_services(bool package_goes, Removal& removal) {
       removal.notes.emplace_back("Only root can undo `fettle setup`: sudo fettle uninstall");
     return;
   }
-  const spec::MemberFile member = setup::host_configuration();
+  const spec::MemberFile member = system_configuration().value_or(spec::MemberFile{});
   const setup::Words moved = setup::find_moved_units();
   const bool is_set_up = has_daemon || has_gateway || !moved.empty();
   if (!package_goes && !is_set_up && !holds_servers(member.data_dir)) return;

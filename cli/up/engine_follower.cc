@@ -96,6 +96,10 @@ const FoundServer* EngineFollower::choose(const Findings& findings) {
 }
 
 void EngineFollower::take(const Findings& findings) {
+  // A command may bind the port for a moment, only to see that it is free.
+  if (std::exchange(start_.was_exposed, findings.exposed_at.has_value()) && findings.exposed_at)
+    events_.on_exposed(*findings.exposed_at);
+  if (findings.exposed_at) return;
   const FoundServer* engine = choose(findings);
   if (engine == nullptr) return watch_first_start(findings);
   std::string all = engine->server.url() + " " + std::to_string(engine->pid);

@@ -18,6 +18,8 @@ class EngineFollower {
     std::function<void(const std::string& line)> on_wait;
     /// In its first start, the moved engine listens and is idle, but Fettle cannot use its API.
     std::function<void(const std::string& why)> on_unknown;
+    /// The moved engine listens beyond loopback. It repeats while that lasts.
+    std::function<void(const core::Address& at)> on_exposed;
     std::function<void()> on_start;  // before the settings and the record are read for it
   };
 
@@ -38,6 +40,7 @@ class EngineFollower {
     std::string reported;  // the servers, as last passed to on_found
     std::string gpu_error;
     bool gpu_is_checked = false;
+    bool was_exposed = false;  // at the search before
     std::string printed;
     core::Time printed_at;
   };

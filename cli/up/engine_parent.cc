@@ -19,6 +19,7 @@
 #include "actions/error_line.h"
 #include "base/bytes.h"
 #include "base/text.h"
+#include "cli/setup/words.h"
 #include "cli/up/engine_output.h"
 #include "cli/up/first_start_changes.h"
 #include "cli/up/folder.h"
@@ -91,15 +92,6 @@ std::vector<std::string> command_for_checks(const Launch& launch) {
     command.front() = std::filesystem::absolute(folder / command.front(), ignored);
   if (joined(command).size() > kBytesMax) command.clear();
   return command;
-}
-
-/// For exec. The words must outlive it.
-std::vector<char*> pointers_to(std::vector<std::string>& words) {
-  std::vector<char*> all;
-  all.reserve(words.size() + 1);
-  for (std::string& word : words) all.push_back(word.data());
-  all.push_back(nullptr);
-  return all;
 }
 
 void kill_engine(bool spares_trackers) {
@@ -251,8 +243,8 @@ class EngineParent {
     shared_.listener = 0;
     const bool is_trial = shared_.trial.begin();
     Launch launch = shared_.trial.running();
-    const std::vector<char*> argv = pointers_to(launch.command);
-    std::vector<char*> environment = pointers_to(launch.environment);
+    const std::vector<char*> argv = setup::exec_array_of(launch.command);
+    std::vector<char*> environment = setup::exec_array_of(launch.environment);
     const std::string failure =
         "cannot run " +
         printable(launch.command.front() + (launch.folder.empty() ? "" : " in " + launch.folder)) +

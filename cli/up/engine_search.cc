@@ -71,6 +71,16 @@ std::string key_for(const Settings& settings, const spec::Engines& engines, pid_
   return key;
 }
 
+std::optional<core::Address> exposed_address(const Settings& settings,
+                                             const std::vector<setup::Listener>& listeners) {
+  if (!settings.in_place) return std::nullopt;
+  for (const setup::Listener& one : listeners) {
+    if (one.address.port == settings.in_place->engine.port && !core::is_loopback(one.address.host))
+      return one.address;
+  }
+  return std::nullopt;
+}
+
 auto unlikeliness(const FoundServer& found) {
   const setup::Identity& is = found.server.identity;
   return std::tuple(is.has_own_api, is.has_own_api && is.engine.empty(), is.health_path.empty(),
@@ -142,7 +152,6 @@ void EngineSearch::ask(const spec::ServerUrl& url, const setup::Listener* listen
     return;
   }
   server.is_foreign = listener == nullptr;
-  server.is_exposed = listener != nullptr && !core::is_loopback(listener->address.host);
   // A descendant may have opened the port since the sockets were read.
   if (server.is_foreign && setup::read_listening("/proc/self") != sockets_) return;
   server.sleeps = spec::EngineSettings::of(io::read_command(pid)).sleeps();
@@ -160,6 +169,7 @@ Findings EngineSearch::search(pid_t main) {
   }
   Findings all;
   for (const setup::Listener& one : listeners_) all.ports.push_back(one.address.port);
+  all.exposed_at = exposed_address(settings_, listeners_);
   std::vector<spec::ServerUrl> urls = settings_.urls;
   for (const core::Address& at : addresses_to_ask(listeners_)) {
     if (settings_.urls.empty() || at.port != urls.front().address.port) urls.push_back({at, false});

@@ -27,6 +27,7 @@ struct Findings {
   bool is_unknown = false;           // the first responds, but not as a server that Fettle can use
   core::Duration idle_for{0};        // without CPU, disk or download; only while none is up
   core::Assessment start;            // the same
+  std::optional<core::Address> exposed_at;  // the moved engine listens there, beyond loopback
 };
 
 class EngineSearch {

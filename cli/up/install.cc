@@ -31,13 +31,13 @@ std::string unit_file(const std::string& name) {
   return user_folder("XDG_CONFIG_HOME", ".config") + "/systemd/user/" + unit_of_name(name);
 }
 
-/// A command with `{port}` gets the clients' port back.
+/// A command with placeholders gets the clients' address back.
 PlainEngine plain_engine_of(const Installation& installation) {
   const Options& options = installation.options;
   const auto listen = spec::read_listen_option("--listen", options.listen);
   PlainEngine plain{options.folder, options.after_dashes, installation.environment};
   if (!options.in_place || !listen) return plain;
-  const auto filled = setup::fill_placeholders(plain.command, plain.environment, listen->port);
+  const auto filled = setup::fill_placeholders(plain.command, plain.environment, *listen);
   plain.command = filled.command;
   for (const auto& [name, value] : filled.variables) plain.environment[name] = value;
   return plain;

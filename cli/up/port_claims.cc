@@ -108,13 +108,10 @@ bool has_other_address(const Settings& settings) {
   host.read_file = [&settings, read = host.read_file](const std::string& path) {
     return read(std::filesystem::path(settings.folder) / path);
   };
-  // What the engine's help shows has not changed, and asking for it could take seconds.
-  host.output_of = [&](const setup::Words&) {
-    return "--port (default: " + std::to_string(settings.listen.port) + ")" +
-           (before.ignores_files ? "\n--help" : "");
-  };
   setup::InPlaceWish wish{
       .command = settings.command, .free_port = before.engine.port, .engines = settings.engines()};
+  // What the engine's help shows has not changed, and asking for it could take seconds.
+  wish.help = setup::EngineHelp{settings.listen.port, before.ignores_files};
   if (settings.listen_is_given) wish.listen = settings.listen;
   const auto planner = settings.container ? setup::plan_in_container : setup::plan_in_place;
   const auto now = planner(wish, host);

@@ -261,13 +261,12 @@ std::string about_unwatched(const Server& engine, const std::vector<Server>& oth
       others.front().url() + " -- COMMAND`");
 }
 
-std::string about_exposed(const Server& engine, const Settings& settings) {
-  if (!settings.in_place || !engine.is_exposed) return "";
-  std::string text = "The engine is open to other hosts at port " +
-                     std::to_string(engine.address.port) +
-                     ", which bypasses the gateway. Let the command listen on 127.0.0.1.";
+std::string why_not_exposed(const core::Address& engine, const Settings& settings) {
+  std::string text = "The moved engine listens at " + to_string(engine) +
+                     ", where other hosts would bypass the gateway and your firewall. Let it "
+                     "listen on 127.0.0.1, as by {host} beside {port}.";
   if (core::is_loopback(settings.listen.host)) {
-    text += " The gateway serves only this host: for clients on others, pass --listen 0.0.0.0:" +
+    text += " For clients on other hosts, pass --listen 0.0.0.0:" +
             std::to_string(settings.listen.port) + ".";
   }
   return text;

@@ -41,8 +41,8 @@ std::string summary(const Settings& settings, const Server& first);
 /// What the command runs that Fettle does not restart, and what to do. Empty: nothing.
 std::string about_unwatched(const Server& engine, const std::vector<Server>& others);
 
-/// Empty, unless the engine of --in-place still listens beyond loopback.
-std::string about_exposed(const Server& engine, const Settings& settings);
+/// Why the engine of --in-place must not listen at that address beyond loopback, and what to do.
+std::string why_not_exposed(const core::Address& engine, const Settings& settings);
 
 std::string about_replaced_program(const Settings& settings);
 

@@ -21,7 +21,6 @@ struct Server {
   core::Address numeric;    // where it responded; port 0: its name has no address
   bool sleeps = false;      // it is a local llama-server with `--sleep-idle-seconds`
   bool is_foreign = false;  // with a command: none of its processes owns the port
-  bool is_exposed = false;  // with a command: it listens beyond loopback
 
   [[nodiscard]] std::string url() const { return spec::ServerUrl{address, https}.url(); }
 };

@@ -208,7 +208,15 @@ class Session {
                                [this](const std::string& why) {
                                  stop_for(SessionEnd::UnknownApi, fail(Code::Io, why));
                                },
+                               std::bind_front(&Session::refuse_exposed, this),
                                [this] { take_start(); }});
+  }
+
+  /// The owner's firewall knows only the clients' port, and `fettle up` has no right to filter one.
+  void refuse_exposed(const core::Address& at) {
+    const std::string why = why_not_exposed(at, settings_);
+    if (shared_.trial.is_open() && !shared_.trial.is_first_start) return shared_.trial.reject(why);
+    if (!is_stopping_) stop_for(SessionEnd::OwnFault, fail(Code::Io, why));
   }
 
   /// The engine reads its own files of settings at each start, so the gateway's address may be old.
@@ -257,6 +265,7 @@ class Session {
         [this, report, is_first] {
           if (is_first && !report->has_served) return stop(fail(Code::Io, report->text));
           is_trying_ = false;
+          if (report->has_served) shared_.trial.has_served = true;
           shared_.trial.close();
           apply();
           for (const std::string& line : setup::split(report->text, "\n")) note(line);
@@ -299,7 +308,6 @@ class Session {
     }
     apply();
     warn("servers", about_unwatched(server, others));
-    warn("exposed", about_exposed(server, settings_));
     if (has_verdict_) note_service();
   }
 

@@ -21,7 +21,7 @@ namespace fettle::cli::up {
 /// Why the session has ended `fettle up`, where that decides what follows.
 enum class SessionEnd : std::uint8_t {
   Other,
-  OwnFault,    // fettled or the gateway cannot run
+  OwnFault,    // fettled or the gateway cannot run, or the move would open a port
   UnknownApi,  // the moved engine listens, but Fettle cannot relay for it
   NewAddress   // the engine's own files of settings now name another one
 };

@@ -63,6 +63,8 @@ class SharedTrial {
   std::atomic<std::uint64_t> ends = 0;  // how often the last good command has ended by itself
   /// This `fettle up` was itself started with a new command or new options, which have not served.
   std::atomic<bool> is_first_start = false;
+  /// A trial has served, so the settings with which `fettle up` began may be outdated.
+  std::atomic<bool> has_served = false;
 
  private:
   /// Linux takes at most 6 MiB of arguments and variables. Pages that are not used cost nothing.

@@ -17,15 +17,6 @@
 namespace fettle::cli::up {
 namespace {
 
-/// For exec. The words must outlive it.
-std::vector<char*> exec_array_of(setup::Words& words) {
-  std::vector<char*> all;
-  all.reserve(words.size() + 1);
-  for (std::string& word : words) all.push_back(word.data());
-  all.push_back(nullptr);
-  return all;
-}
-
 void restore_signals() {
   std::signal(SIGPIPE, SIG_DFL);
   sigset_t none;
@@ -56,7 +47,7 @@ void alert_in_background(const Settings& settings, const std::string& text) {
 
 void run_without_fettle(setup::Words command) {
   constexpr int kNotExecutable = 126, kNotFound = 127;
-  const std::vector<char*> argv = exec_array_of(command);
+  const std::vector<char*> argv = setup::exec_array_of(command);
   restore_signals();
   execvp(argv.front(), argv.data());
   const int code = errno;
@@ -83,7 +74,7 @@ void step_aside(const Settings& settings, const std::string& why) {
   setup::Words command = settings.command;
   if (settings.in_place) {
     const auto plain =
-        setup::fill_placeholders(command, setup::this_host().environment, settings.listen.port);
+        setup::fill_placeholders(command, setup::this_host().environment, settings.listen);
     command = plain.command;
     for (const auto& [name, value] : plain.variables) setenv(name.c_str(), value.c_str(), 1);
   }
@@ -102,7 +93,8 @@ OwnStart::OwnStart() {
 void OwnStart::repeat() {
   std::fflush(nullptr);
   restore_signals();
-  execve(program_.c_str(), exec_array_of(arguments_).data(), exec_array_of(environment_).data());
+  execve(program_.c_str(), setup::exec_array_of(arguments_).data(),
+         setup::exec_array_of(environment_).data());
 }
 
 }  // namespace fettle::cli::up

@@ -194,15 +194,17 @@ Result<int> serve_with(const Options& options, Settings& settings,
               {.id = trial->id, .text = shared.end(), .is_over = true, .has_error = true});
     return code;
   }
+  // Only a new start knows the installed command and variables, with which to step aside.
+  const bool starts_anew = shared.ending == SessionEnd::NewAddress ||
+                           (shared.ending == SessionEnd::OwnFault && shared.trial.has_served);
   if (shared.ending == SessionEnd::Other ||
-      (shared.ending == SessionEnd::OwnFault && !steps_aside)) {
+      (shared.ending == SessionEnd::OwnFault && !steps_aside && !starts_anew)) {
     alert_of_end(settings);
     return code;
   }
-  if (shared.ending != SessionEnd::NewAddress)
-    (*folder)->record_end(std::string(kSteppedAside) + shared.end());
+  if (!starts_anew) (*folder)->record_end(std::string(kSteppedAside) + shared.end());
   folder->reset();
-  if (shared.ending != SessionEnd::NewAddress) step_aside(settings, shared.end());
+  if (!starts_anew) step_aside(settings, shared.end());
   own_start.repeat();
   step_aside(settings, io::system_error("Fettle cannot start again").error().what);
 }

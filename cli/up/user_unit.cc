@@ -19,13 +19,6 @@ std::string unit_word(const std::string& text) {
 constexpr std::string_view kStateHomeLine = "Environment=\"XDG_STATE_HOME=";
 constexpr std::string_view kScriptName = "/engine.sh";
 
-/// Unlike shell_word(), it keeps control characters.
-std::string exact_shell_word(const std::string& text) {
-  std::string word;
-  for (const char c : text) word += c == '\'' ? "'\\''" : std::string(1, c);
-  return "'" + word + "'";
-}
-
 bool is_shell_name(const std::string& name) {
   const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
   return !name.empty() && std::isdigit(name.front()) == 0 && std::ranges::all_of(name, fits);
@@ -78,10 +71,10 @@ std::string script_text(const PlainEngine& engine) {
   for (const auto& [name, value] : engine.environment) {
     // With `command`, a variable that is read-only in this shell does not end the script.
     if (is_shell_name(name))
-      text += "command export " + name + "=" + exact_shell_word(value) + "\n";
+      text += "command export " + name + "=" + setup::exact_shell_word(value) + "\n";
   }
-  text += "cd " + exact_shell_word(engine.folder) + " &&\n  exec";
-  for (const std::string& word : engine.command) text += " " + exact_shell_word(word);
+  text += "cd " + setup::exact_shell_word(engine.folder) + " &&\n  exec";
+  for (const std::string& word : engine.command) text += " " + setup::exact_shell_word(word);
   return text + "\n";
 }
 

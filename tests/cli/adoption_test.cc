@@ -77,6 +77,16 @@ TEST_F(Adopting, OpensAnEngineOnLoopbackOnlyIfTheOperatorSaysSo) {
   EXPECT_TRUE(plan(core::Address{"0.0.0.0", 8000}));
 }
 
+TEST_F(Adopting, MovesAScriptByItsHostPlaceholder) {
+  candidate.description.command = {"./serve", "{port}"};
+  EXPECT_PRED_FORMAT2(IsSubstring, "Write {host}", refusal());
+  candidate.description.environment = {{"HOST", "{host}"}};
+  const UnitMove move = plan().value().moves.at(0);
+  EXPECT_EQ(to_string(move.move.engine), "0.0.0.0:28000");
+  EXPECT_PRED_FORMAT2(IsSubstring, R"("HOST=${FETTLE_HOST}" ./serve "${FETTLE_PORT}")",
+                      move.drop_in.text);
+}
+
 TEST_F(Adopting, TakesNoAddressThatTheUserDoesNotHold) {
   holder = "ssh.service";
   EXPECT_PRED_FORMAT2(IsSubstring, "does not serve now", refusal());

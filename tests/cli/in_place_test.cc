@@ -115,15 +115,15 @@ TEST(InPlace, AnOperatorsProfileMovesItsServer) {
   EXPECT_EQ(moved("python ocr.py"), "H=127.0.0.1 P=5555 python ocr.py");
   EXPECT_EQ(moved("web -b :81 app"), "web app --bind 127.0.0.1:5555");
   EXPECT_EQ(moved("tts -p 1"), "tts -p 5555");
-  EXPECT_TRUE(plan_of("tts -p 1")->warnings.back().contains("bypass"));
-  EXPECT_FALSE(plan_of("web -b :81")->warnings.back().contains("bypass"));
 }
 
 TEST(InPlace, AnyOtherCommandMovesByThePlaceholder) {
   EXPECT_EQ(moved("./serve --port={port} ${port}", "0.0.0.0:80"), "./serve --port=5555 ${port}");
   EXPECT_EQ(moved("A={port} B=h:{port} URL=http://h/{{port}} ./start.sh", "0.0.0.0:80"),
             "A=5555 B=h:5555 ./start.sh");
-  EXPECT_TRUE(plan_of("./serve {port}", "0.0.0.0:80")->warnings.back().contains("bypass"));
+  EXPECT_EQ(moved("A={host} B={host}:{port} C=//{host}/ ./serve {host} ${host}", "0.0.0.0:80"),
+            "A=127.0.0.1 B=127.0.0.1:5555 ./serve 127.0.0.1 ${host}");
+  EXPECT_EQ(moved("tts -p 1 {host}"), "tts {host} -p 5555");
 }
 
 TEST(InPlace, ItGivesAllAddressesAndWarnsOnlyBeyondLoopback) {

@@ -104,6 +104,16 @@ UnitStart start_after(const std::string& lines, const Variables& others = {}) {
   return plan_start(unit_in(found), found.units);
 }
 
+TEST(UnitStart, AScriptWithAHostOfItsOwnIsMovedOnlyBehindThePortFilter) {
+  Found found = after_setup(host_with(
+      kVllm, {{"/opt/run", "#!/bin/sh\n # x ${FETTLE_HOST}\nx 0.0.0.0 ${FETTLE_PORT:-8000}"}}));
+  UnitFiles& files = unit_in(found).files;
+  files.files.push_back({"/override.conf", "[Service]\nExecStart=\nExecStart=/opt/run"});
+  EXPECT_TRUE(plan_start(unit_in(found), found.units).why_unwatched.contains("${FETTLE_HOST:-"));
+  files.drop_in = move_text(files, {.command = "/opt/run"}, {{"0.0.0.0", 28000}, {kFormer}}, "/f");
+  EXPECT_EQ(plan_start(unit_in(found), found.units).why_unwatched, "");
+}
+
 TEST(UnitStart, TheGatewayFollowsTheOwnersAddress) {
   const Variables script{{"/opt/run", "#!/bin/sh\nx ${FETTLE_HOST:-0.0.0.0} ${FETTLE_PORT:-82}"}};
   const std::map<std::string, std::optional<Words>> addresses{

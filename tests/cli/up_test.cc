@@ -50,15 +50,11 @@ TEST(UpUrls, AreReadAsClientsWriteThem) {
                          "gpu3-2 http://gpu3:2", "ip6---1 http://[::1]:3"}));
 }
 
-TEST(UpAddresses, AMovedEngineBeyondLoopbackIsAWarning) {
+TEST(UpAddresses, AnExposedEngineIsToldHowOtherHostsReachTheGateway) {
   Settings settings = kSettings;
-  const Server exposed{.address = {"127.0.0.1", 17800}, .is_exposed = true};
-  EXPECT_EQ(about_exposed(exposed, settings), "");
-  settings.in_place = setup::InPlace{};
-  EXPECT_EQ(about_exposed({}, settings), "");
-  EXPECT_TRUE(about_exposed(exposed, settings).contains("--listen 0.0.0.0:8080"));
+  EXPECT_TRUE(why_not_exposed({"0.0.0.0", 17800}, settings).contains("--listen 0.0.0.0:8080"));
   settings.listen.host = "0.0.0.0";
-  EXPECT_TRUE(about_exposed(exposed, settings).ends_with("listen on 127.0.0.1."));
+  EXPECT_FALSE(why_not_exposed({"0.0.0.0", 17800}, settings).contains("--listen"));
 }
 
 TEST(UpAddresses, AWildcardIsNeverPrintedAsAUrl) {
@@ -460,7 +456,7 @@ TEST(UpUnit, QuotesPathsAndLeavesTheLoginOut) {
   EXPECT_EQ(state_home_in(unit_text("/a", "chat", "/s \"%$\\")), "/s \"%$\\");
   EXPECT_EQ(name_of_unit("/u/" + unit_of_name("a.b")), "a.b");
   EXPECT_TRUE(script_text({"/a b", {"x", "it's\n"}, {{"A", "$1"}, {"f%%", "()"}}})
-                  .ends_with(".\ncommand export A='$1'\ncd '/a b' &&\n  exec 'x' 'it'\\''s\n'\n"));
+                  .ends_with(".\ncommand export A='$1'\ncd '/a b' &&\n  exec x 'it'\\''s\n'\n"));
   EXPECT_TRUE(is_session_variable("SSH_AUTH_SOCK"));
   EXPECT_FALSE(is_session_variable("XDG_CACHE_HOME"));
 }

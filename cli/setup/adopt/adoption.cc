@@ -50,6 +50,13 @@ std::optional<InPlace> command_at(const Description& it, const core::Address& ad
   return moved && !moved->profile.empty() ? std::optional(*moved) : std::nullopt;
 }
 
+/// The command has kHostPlaceholder, so it listens on the host that it is given.
+bool takes_host(const Description& it) {
+  const InPlace one = fill_placeholders(it.command, it.environment, {"127.0.0.1", 1});
+  const InPlace other = fill_placeholders(it.command, it.environment, {"0.0.0.0", 1});
+  return it.in_place && (one.command != other.command || one.variables != other.variables);
+}
+
 /// Where the engine listens afterwards. It is open to the network only if it or, in place, its
 /// clients' address has been, or if the operator says so.
 Result<std::string> engine_host_for(const Adoption& adoption, const core::Address& now,
@@ -61,7 +68,9 @@ Result<std::string> engine_host_for(const Adoption& adoption, const core::Addres
   if (host && is_movable && (it.in_place || is_opened)) return *host;
   std::string text = "Other hosts cannot reach its engine at " + options.address + ". ";
   if (!is_movable) {
-    text += "Let its command listen on 0.0.0.0, and run its `fettle up --install` again.";
+    text += it.in_place ? "Write {host} for the address at which its command listens"
+                        : "Let its command listen on 0.0.0.0";
+    text += ", and run its `fettle up --install` again.";
   } else {
     text += "To open it to the network, without a login unless it has an API key, add: --listen " +
             ("0.0.0.0:" + std::to_string(listen.front().port));
@@ -77,11 +86,12 @@ void add_unit_files(const std::optional<InPlace>& known, const std::string& prog
   UnitMove& move = adoption.move;
   EngineStart start{from.name, from.user, it.folder, known ? known->command : it.command};
   Variables variables = it.environment;
-  const std::uint16_t port = move.move.listen.front().port;
-  if (!known && it.in_place) start.port = port;
+  const core::Address& own = move.move.listen.front();
+  if (!known && it.in_place) start.port = own.port;
+  if (!known && takes_host(it)) start.host = own.host;
   if (known || it.in_place) {
     const Variables set =
-        known ? known->variables : fill_placeholders({}, variables, port).variables;
+        known ? known->variables : fill_placeholders(it.command, variables, own).variables;
     for (const auto& [name, value] : set) {
       start.command.insert(start.command.begin(), name + "=" + (known ? value : variables[name]));
       variables.erase(name);
@@ -141,7 +151,7 @@ Result<Adoption> plan_adoption(const Candidate& candidate, const Options& option
   if (opened) move.listen = {*opened};
   const auto known =
       it.has_gateway ? command_at(it, move.listen.front(), found.units.host) : std::nullopt;
-  FETTLE_TRY(move.engine.host, engine_host_for(adoption, engine->address, known.has_value(),
+  FETTLE_TRY(move.engine.host, engine_host_for(adoption, engine->address, known || takes_host(it),
                                                opened.has_value(), options));
   // In place it gets a new port, so that fettled cannot take the old process for the new one.
   // One that leaves loopback gets one too, since only such a port is closed to other hosts.

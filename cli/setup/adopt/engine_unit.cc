@@ -6,16 +6,6 @@
 namespace fettle::cli::setup::adopt {
 namespace {
 
-/// `${port}` belongs to a shell.
-std::string with_port_variable(std::string word) {
-  for (std::size_t at = word.find(kPortPlaceholder); at != std::string::npos;
-       at = word.find(kPortPlaceholder, at + 1)) {
-    if (at == 0 || word[at - 1] != '$')
-      word.replace(at, kPortPlaceholder.size(), std::string("${") + kPortVariable + "}");
-  }
-  return word;
-}
-
 bool is_variable_name(const std::string& name) {
   const auto fits = [](unsigned char c) { return std::isalnum(c) != 0 || c == '_'; };
   return !name.empty() && std::isdigit(static_cast<unsigned char>(name.front())) == 0 &&
@@ -27,10 +17,16 @@ bool is_variable_name(const std::string& name) {
 std::string engine_unit_text(const EngineStart& start) {
   // `env` searches the user's PATH, and no word after it can be a prefix such as `+`.
   Words command{"/usr/bin/env"};
-  for (const std::string& word : start.command) {
-    const std::string quoted = quoted_unit_word(word);
-    command.push_back(start.port == 0 ? quoted : with_port_variable(quoted));
-  }
+  for (const std::string& word : start.command) command.push_back(quoted_unit_word(word));
+  Words settings;
+  const auto use_variable = [&](std::string_view placeholder, const std::string& name,
+                                const std::string& value) {
+    const std::string reference = "${" + name + "}";
+    for (std::string& word : command) word = with_placeholder(word, placeholder, reference);
+    settings.push_back("Environment=" + name + "=" + value);
+  };
+  if (!start.host.empty()) use_variable(kHostPlaceholder, kHostVariable, start.host);
+  if (start.port != 0) use_variable(kPortPlaceholder, kPortVariable, std::to_string(start.port));
   std::string folder;
   for (const char c : start.folder) folder.append(c == '%' ? 2 : 1, c);
   Words lines{"# Made by `fettle setup` from `fettle up --name " + start.name +
@@ -44,8 +40,7 @@ std::string engine_unit_text(const EngineStart& start) {
               "User=" + start.user,
               "WorkingDirectory=" + folder + (folder.ends_with('/') ? "" : "/"),
               "EnvironmentFile=" + variables_path_of(start.name)};
-  if (start.port != 0)
-    lines.push_back(std::string("Environment=") + kPortVariable + "=" + std::to_string(start.port));
+  lines.append_range(settings);
   lines.insert(lines.end(), {"ExecStart=" + joined(command, " "), "SyslogIdentifier=" + start.name,
                              "Restart=on-failure", "RestartSec=30", "[Install]",
                              "WantedBy=multi-user.target\n"});
@@ -55,13 +50,7 @@ std::string engine_unit_text(const EngineStart& start) {
 std::string variables_text(const std::map<std::string, std::string>& variables) {
   std::string text;
   for (const auto& [name, value] : variables) {
-    if (!is_variable_name(name) || name.starts_with("FETTLE_")) continue;
-    text += name + "=\"";
-    for (const char c : value) {
-      if (std::string_view("\"\\`$").contains(c)) text += '\\';
-      text += c;
-    }
-    text += "\"\n";
+    if (is_variable_name(name) && !name.starts_with("FETTLE_")) text += variable_line(name, value);
   }
   return text;
 }

@@ -11,6 +11,7 @@ struct EngineStart {
   std::string folder;
   Words command;
   std::uint16_t port = 0;  // stands for each `{port}` without Fettle; 0: that is plain text
+  std::string host;        // the same for `{host}`; empty: the command does not use it
 };
 
 inline std::string engine_unit_of(const std::string& name) { return name + "-engine.service"; }

@@ -8,14 +8,8 @@
 namespace fettle::cli::setup {
 namespace {
 
-/// Unlike shell_word(), it keeps control characters, as in a command of several lines.
-std::string exact_shell_words(Words words) {
-  for (std::string& word : words) {
-    if (shell_word(word) == word) continue;
-    std::string quoted = "'";
-    for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-    word = quoted + "'";
-  }
+std::string shell_line_of(Words words) {
+  for (std::string& word : words) word = exact_shell_word(word);
   return joined(words, " ");
 }
 
@@ -33,11 +27,10 @@ Words preloading_variables() { return {"LD_PRELOAD", "LD_AUDIT"}; }
 Words launcher_of(const ContainerSettings& settings, const Words& up) {
   if (!settings.has_shell) return up;
   Words statements{std::format(R"(run() {{ {}; export {}; exec {} "$@"; }})", unset_preloading(),
-                               kSavedEnvironment, exact_shell_words(up))};
+                               kSavedEnvironment, shell_line_of(up))};
   if (!settings.command.empty()) {
     statements.push_back(std::format(R"([ $# -gt {} ] || set -- "$@" {})",
-                                     settings.entrypoint.size(),
-                                     exact_shell_words(settings.command)));
+                                     settings.entrypoint.size(), shell_line_of(settings.command)));
   }
   // A shell takes an empty file for a script that succeeds, so the output counts too.
   statements.push_back(std::format(R"({0}=$({0}={1}; run) && [ -n "${0}" ] && run "$@")",
@@ -66,7 +59,7 @@ std::optional<Words> environment_saved_in(const std::string& value) {
 
 std::string entrypoint_yaml(const Words& launcher, const WrittenEntrypoint& former) {
   if (former.is_one_text) {
-    return one_line_of(with_double_dollars(exact_shell_words(launcher)) + " " +
+    return one_line_of(with_double_dollars(shell_line_of(launcher)) + " " +
                        joined(former.words, " "));
   }
   Words items;

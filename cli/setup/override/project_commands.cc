@@ -60,9 +60,7 @@ int run_in_container(const std::string& container, const std::string& program,
   if (isatty(STDIN_FILENO) != 0 && isatty(STDOUT_FILENO) != 0) words.emplace_back("-it");
   words.insert(words.end(), {container, program});
   words.insert(words.end(), arguments.begin(), arguments.end());
-  std::vector<char*> argv;
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
+  const std::vector<char*> argv = exec_array_of(words);
   std::fflush(stdout);
   if (is_only) execvp(argv.front(), argv.data());
   pid_t child = 0;

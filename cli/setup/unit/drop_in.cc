@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "cli/setup/found.h"
 #include "core/repair/unwatched_units.h"
+#include "io/host/port_filter.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -11,12 +12,6 @@ namespace {
 /// the two of read_move(), and the copy of the command. systemd expands nothing in this script.
 constexpr std::string_view kStartScript =
     R"('"$0" exec-unit && exec "$0" exec-unit "$@"; shift 3; exec "$@"')";
-
-std::optional<StartLine> own_start_line(const UnitFiles& unit) {
-  const UnitFiles own{.files = {{.text = unit.drop_in.value_or("")}}};
-  const auto line = start_line_of(own);
-  return line ? std::optional(StartLine{line->prefixes, line->command}) : std::nullopt;
-}
 
 }  // namespace
 
@@ -93,13 +88,13 @@ std::optional<Move> read_move(const std::string& engine, const std::string& list
 }
 
 std::optional<Move> move_of(const UnitFiles& unit) {
-  const Words words = core::unit_words(own_start_line(unit).value_or(StartLine{}).command);
-  const auto name = std::ranges::find(words, "%n");
-  return words.end() - name < 3 ? std::nullopt : read_move(name[1], name[2]);
+  const auto named = io::addresses_in_drop_in(unit.drop_in.value_or(""));
+  return named ? read_move(named->engine, named->listen) : std::nullopt;
 }
 
 bool outranks_owner(const UnitFiles& unit, const StartLine& owners) {
-  const std::string own = own_start_line(unit).value_or(StartLine{}).prefixes;
+  const UnitFiles drop_in{.files = {{.text = unit.drop_in.value_or("")}}};
+  const std::string own = start_line_of(drop_in).value_or(StartLine{}).prefixes;
   return std::ranges::any_of(std::string_view("+!"), [&](char prefix) {
     return own.contains(prefix) && !owners.prefixes.contains(prefix);
   });

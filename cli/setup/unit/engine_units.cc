@@ -5,6 +5,7 @@
 #include "cli/setup/listeners.h"
 #include "cli/setup/unit/other_commands.h"
 #include "core/model/ip_range.h"
+#include "io/host/port_filter.h"
 #include "spec/addresses.h"
 
 namespace fettle::cli::setup {
@@ -84,11 +85,13 @@ std::map<std::string, std::string> scripts_of(const OwnersCommand& command) {
   return scripts;
 }
 
-bool reads_port_variable(const OwnersCommand& command) {
-  return command.line.command.contains(kPortVariable) ||
-         std::ranges::any_of(scripts_of(command), [](const auto& script) {
-           return script.second.contains(kPortVariable);
-         });
+/// The command or one of its scripts names that variable, and not only in a line of comment.
+bool reads_variable(const OwnersCommand& command, const char* name) {
+  Words lines{command.line.command};
+  for (const auto& [path, script] : scripts_of(command)) lines.append_range(split(script, "\n"));
+  return std::ranges::any_of(lines, [&](const std::string& line) {
+    return line.contains(name) && line[line.find_first_not_of(" \t")] != '#';
+  });
 }
 
 /// How the profile's server is told an address. A profile that does not say gets the usual flags.
@@ -180,18 +183,19 @@ Result<InPlace> addresses_by_variables(const OwnersCommand& command,
 Result<InPlace> own_addresses(const EngineUnit& unit, const OwnersCommand& command,
                               const Move& move) {
   InPlaceWish wish{.command = command.words, .free_port = move.engine.port};
-  auto stated = plan_unit_command(wish, command.host);
-  if (stated || stated.error().code == Code::Refused) return stated;
   // The command may rely on the engine's default port. Root runs no program of the unit to ask.
-  InPlaceHost with_help = command.host;
-  with_help.output_of = [&](const Words&) {
-    return "--port (default: " + std::to_string(move.listen.front().port) + ")";
-  };
-  stated = plan_unit_command(wish, with_help);
+  wish.help = EngineHelp{.default_port = move.listen.front().port};
+  auto stated = plan_unit_command(wish, command.host);
   if (stated || stated.error().code == Code::Refused) return stated;
   wish.listen = move.listen.front();
   const auto moved = plan_unit_command(wish, command.host);
-  if (reads_port_variable(command)) return addresses_by_variables(command, move.listen);
+  // A command with a host of its own could open the new port past the owner's firewall, and the
+  // gateway would not follow an edit of that host. In a cluster, the port filter closes that port.
+  const bool stays_closed = reads_variable(command, kHostVariable) ||
+                            (moved && !moved->profile.empty()) ||
+                            io::needs_port_filter(move.engine);
+  if (stays_closed && reads_variable(command, kPortVariable))
+    return addresses_by_variables(command, move.listen);
   if (moved && !unit.is_moved && wish.listen->host == "::")
     return fail(Code::Invalid, "it may take only IPv6 at `::`. Name 0.0.0.0 as its host.");
   // The engine could be moved, but no later start would notice an edit of its address.
@@ -200,11 +204,13 @@ Result<InPlace> own_addresses(const EngineUnit& unit, const OwnersCommand& comma
                                  edit_for(command, unit.engine, move.listen.front()));
 }
 
-/// Before a start, no response tells the engine, so the unit's name and folder count too.
-Status check_trust_of_unit(const EngineUnit& unit, const std::vector<core::Address>& listen) {
-  FETTLE_CHECK(check_trust(spec::profile_of(unit.engine), listen));
+/// Before a start, no response tells the engine. So unless the command does, the unit's name and
+/// folder count too.
+Status check_trust_of_unit(const EngineUnit& unit, const InPlace& planned) {
+  FETTLE_CHECK(check_trust(spec::profile_of(unit.engine), planned.listen));
+  if (!planned.profile.empty()) return {};
   const std::string names = unit.files.name + " " + setting_of(unit.files, "WorkingDirectory");
-  return check_trust(spec::profile_of(engine_named_in(names)), listen);
+  return check_trust(spec::profile_of(engine_named_in(names)), planned.listen);
 }
 
 }  // namespace
@@ -225,9 +231,7 @@ Result<UnitMove> plan_move(const EngineUnit& unit, const EngineUnits& all,
   const auto planned = own_addresses(unit, *command, move);
   if (!planned) return refuse(planned.error().what);
   const std::vector<core::Address>& own = planned->listen;
-  if (const Status closed = check_trust_of_unit(unit, own); !closed && planned->profile.empty())
-    return refuse(closed.error().what);
-  if (const Status safe = check_trust(spec::profile_of(unit.engine), own); !safe)
+  if (const Status safe = check_trust_of_unit(unit, *planned); !safe)
     return refuse(safe.error().what);
   if (const Status alone = check_other_commands(unit.files, own.front().port, command->host);
       !alone)

@@ -49,9 +49,7 @@ UnitStart decide_alone(const std::string& name, const Move& move) {
 
 /// systemd looks for a program without a slash in fixed folders, whatever `PATH` says.
 int become(Words command) {
-  std::vector<char*> argv;
-  for (std::string& word : command) argv.push_back(word.data());
-  argv.push_back(nullptr);
+  const std::vector<char*> argv = exec_array_of(command);
   for (const char* folder : {"/usr/local/sbin/", "/usr/local/bin/", "/usr/sbin/", "/usr/bin/"}) {
     if (!command.front().contains('/')) execv((folder + command.front()).c_str(), argv.data());
   }

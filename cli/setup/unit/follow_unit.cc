@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "cli/commands/service.h"
+#include "cli/commands/system_fettled.h"
 #include "cli/setup/look.h"
 #include "cli/setup/unit/closed_ports.h"
 #include "cli/setup/unit/find_units.h"
@@ -48,7 +49,7 @@ bool may_respond(const char* unit) {
 /// Nothing: the gateway has not responded.
 std::optional<gateway::Reply> order_gateway(const gateway::ListenAt& order) {
   constexpr core::Duration kRepliesWithin = std::chrono::seconds(2);
-  const std::string named = host_configuration().gateway_socket;
+  const std::string named = system_configuration().value_or(spec::MemberFile{}).gateway_socket;
   std::optional<gateway::Reply> reply;
   io::Loop loop;
   io::LineClient client(loop, named.empty() ? gateway::kDefaultSocket : named,

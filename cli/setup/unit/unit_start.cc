@@ -8,16 +8,6 @@
 namespace fettle::cli::setup {
 namespace {
 
-/// One line of an environment file. Within double quotes, systemd reads only these escapes.
-std::string variable_line(const char* name, const std::string& value) {
-  std::string line = std::string(name) + "=\"";
-  for (const char c : value) {
-    if (std::string_view("\"\\`$").contains(c)) line += '\\';
-    line += c;
-  }
-  return line + "\"\n";
-}
-
 /// Invalid, in sentences: not even the owner's command can be run as systemd would run it.
 Result<StartLine> usable_line(const EngineUnit& unit, const EngineUnits& all) {
   const std::string path = drop_in_path_of(unit.files.name);

@@ -1,4 +1,4 @@
-// `fettle up --in-place` follows the engine's own file of settings, and steps aside for an engine that it cannot relay for.
+// `fettle up --in-place` follows the engine's own file of settings, and steps aside for an engine that it cannot relay for or keep closed.
 'use strict';
 
 const assert = require('node:assert');
@@ -40,6 +40,26 @@ story("the gateway follows a new port in the engine's file at its next start", a
   assert.strictEqual(await statusAt(first, '/v1/models'), 'refused');
   await eventually(() => user.fettle(0, ['status', '--check']), WAIT_MS);
   assert.deepStrictEqual(receiver.deliveries.filter(({ severity }) => severity === 'critical'), []);
+});
+
+story('a script that opens its moved port is refused, and once it has served it runs without Fettle', async (user) => {
+  const [port, receiver] = [await freePort(), await user.receiver()];
+  const listenAt = (host) => fs.writeFileSync(path.join(user.home, 'start'), `exec ${process.execPath} engine.js $2 generic host=${host}`);
+  const command = ['up', '--name', 'chat', '--in-place', '--listen', String(port), '--ui-port', String(await freePort()),
+    '--receiver', receiver.url, '--', 'sh', './start', '{host}', '{port}'];
+  listenAt('0.0.0.0');
+  assert.match(await user.fettle(1, command), /moved engine listens at 0\.0\.0\.0:178/);
+  assert.deepStrictEqual(user.processes(/^\S*node engine\.js/), []);
+  listenAt('$1');
+  const first = user.start(command);
+  await first.says(/is healthy/);
+  process.kill(first.pid, 'SIGTERM');
+  await first.ended();
+  listenAt('0.0.0.0');
+  await user.start(command).says(/runs without Fettle, at its own address\. The moved engine listens/);
+  await eventually(async () => assert.strictEqual(await statusAt(port, '/v1/models'), 200), WAIT_MS);
+  await eventually(() => assert.match(receiver.deliveries.map(({ text }) => text).join(), /runs without Fettle/));
+  assert.deepStrictEqual(user.children('fettle-gateway'), []);
 });
 
 story('an engine whose API is unknown gets its own address back, and the operator is alerted', async (user) => {

@@ -102,6 +102,7 @@ story('a new command is installed once it serves, and a wrong one is taken back'
   const failed = await box.endsWith(1, `${INSTALL} -- sh -c 'echo "error: no flag $TOKEN"; exit 7' {port}`);
   assert.match(failed, /exit code 7.*no flag hush.*\nIts output: fettle logs --previous chat\nThe last good command serves again/);
   assert.strictEqual(await box.sh('fettle logs --previous chat'), 'error: no flag hush\n');
+  assert.match(await box.endsWith(1, `${INSTALL} -- ${command} host=0.0.0.0`), /moved engine listens[^]*last good command serves again/);
   assert.match(await box.endsWith(0, `${INSTALL} -- ${command} tokenMs=1`), /Nothing has changed/);
   assert.deepStrictEqual(JSON.parse(await box.sh('fettle incidents --output json')).incidents, []);
   await box.assertUnharmed(users);
