@@ -87,7 +87,7 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
     list_size_ = look.requests->running.size();
   }
   DirectorView view{.process = look.process, .servers = judge_.polled(look, logged, now)};
-  record().polled(look, logged, suspicions().stalled, now);
+  record().polled(look, logged, now);
   view.losses = record().joint_streak.share(record().ledger(), now);
   view.kind = kind_.kind();
   view.backup = has_backup(look);
@@ -110,7 +110,7 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
 DirectorView UserRequests::failed(const std::string& why, Time now) {
   unheard_ = why;
   judge_.poll_failed(now);
-  record().polled({}, false, {}, now);
+  record().polled({}, false, now);
   DirectorView view{.problem = why};
   add_counts(view, now);
   return view;

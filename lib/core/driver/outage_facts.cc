@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "core/act/confidences.h"
+#include "core/detect/activity/explain_waits.h"
 #include "core/model/error_text.h"
 #include "core/paging/cause_text.h"
 
@@ -40,6 +41,14 @@ std::chrono::milliseconds reported_age(Duration age) {
       std::clamp<Duration>(age, Duration{0}, MemberReport::kAgeMax));
 }
 
+void add_dead_part(const std::string& node, WaitFindings::DeadPart part, MemberReport& report) {
+  if (part == WaitFindings::DeadPart::None) return;
+  const std::string& sign = report.dead_models[node] =
+      "all requests for one model or path wait while its processes are idle";
+  if (part == WaitFindings::DeadPart::Confirmed)
+    report.restarts[node] = {.cause = RestartCause::DeadModel, .text = sign};
+}
+
 }  // namespace
 
 MemberReport outage_facts(const std::string& service, const ServiceRecord& record,
@@ -58,6 +67,7 @@ MemberReport outage_facts(const std::string& service, const ServiceRecord& recor
   std::vector<std::string> bypassed;
   for (const auto& [name, node] : record.nodes.all()) {
     if (now < node->bypassed_until) bypassed.push_back(name);
+    add_dead_part(name, explain_waits(*node, now).dead_part, report);
     const auto& activity = node->activity;
     if (activity.dropped_jobs > 0 && now - activity.dropped_at < std::chrono::minutes(1))
       report.dropped_jobs[name] = {.found_at = activity.dropped_at, .count = activity.dropped_jobs};

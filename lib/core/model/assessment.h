@@ -20,6 +20,7 @@ struct Assessment {
     Rest,      // the processes are idle or stopped
     Counters,  // the engine's counters stand still
     Requests,  // a token or a step is overdue for requests at this host's load balancer
+    Blocked,   // `is_blocked`
     Queue,     // no job leaves the node's queue
     Reply,     // the processes await another server's reply
     Start,     // a start loads nothing
@@ -43,6 +44,8 @@ struct Assessment {
   Counters counters;
   /// The requests of this host's load balancer stall, and the node's newest work was then.
   std::optional<Time> requests_stall;
+  /// Work waits, and a health path times out that usually responds at once beside work.
+  bool is_blocked = false;
   /// What the processes do, with the signs and the limit. Empty for a node on another host.
   ActivityReport report;
 

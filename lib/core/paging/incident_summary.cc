@@ -5,7 +5,6 @@
 
 #include "base/text.h"
 #include "core/health/incidents.h"
-#include "core/health/outages.h"
 #include "core/paging/alert_task.h"
 #include "core/paging/alert_text.h"
 #include "core/paging/cause_text.h"
@@ -127,8 +126,11 @@ IncidentSummary summary_of(const State& state, const Incident& incident) {
   if (is_any_outage(incident)) return of_outage(state, incident);
   if (incident.node.empty()) {
     const bool repeats = incident.ended.contains(incident.reason);
-    std::string repair =
-        is_loss_warning(state, incident) ? dead_model_outlook(state, incident.service).text : "";
+    std::string repair;
+    for (const auto& [about, id] : state.troubles) {
+      if (id == incident.id && about.trouble == Trouble::Losses)
+        repair = dead_model_outlook(state, about.service).text;
+    }
     if (repair.empty()) repair = "It has no repair of its own.";
     return {"This incident counts no requests.", as_sentence(incident.reason),
             !incident.resolved_at ? repair

@@ -85,9 +85,11 @@ ActivityNeeds ActivityRecorder::needs_of_wait() {
                       deadline <= now && now - deadline < UsageMeter::kSampleLag;
   const bool waits = node_.counters_stand() || node_.health().fails_since != kNever ||
                      last().work_reported || life().work.since() < now;
+  const bool part_waits = record_->balancer.open.has_waiting_part(now) ||
+                          record_->elsewhere.part_waits_since() != kNever;
   return {.canary = life().work.take_canary_request(),
           .counters = is_due,
-          .details = waits || life().work.is_suspect() ||
+          .details = waits || part_waits || life().work.is_suspect() ||
                      assessment().hangs_by(Assessment::Evidence::Rest)};
 }
 
@@ -142,6 +144,7 @@ void ActivityRecorder::take(ProcessSample sample) {
   take_usage(sample);
   life().usage.add_remote(std::move(remote));
   follow_host(sample, before);
+  log_usage(sample, before);
   const bool is_engine = ((sample.is_engine || record_->processes.seen_busy) && sample.port_open) ||
                          sample.stopped_cpu;
   // The workers' rest is reported late, so the head's own calls for the canary.
@@ -179,6 +182,29 @@ void ActivityRecorder::take_usage(const ProcessSample& sample) {
   life().usage.take(sample, assessment().hangs_by(Assessment::Evidence::Rest),
                     may_poll ? floor_.idle_cores() : 0);
   if (shows_floor) floor_.take(life().usage.cores());
+}
+
+void ActivityRecorder::log_usage(const ProcessSample& sample, const ProcessSample& before) {
+  const UsageMeter& usage = life().usage;
+  const Duration passed = sample.at - before.at;
+  if (passed > UsageMeter::kGapMax || sample.cpu < before.cpu) return;
+  const bool is_visible = sample.is_whole && sample.port_open && !record_->settings.spans_hosts &&
+                          (node_.sees_engine() || record_->processes.owns_port) &&
+                          usage.gpu() != GpuUse::Unknown && (sample.io || !sample.has_details);
+  using enum UsageSecond::Seen;
+  const Duration front_cpu = sample.front_cpu - before.front_cpu;
+  const double share = seconds_in(passed) / seconds_in(UsageMeter::kIdleFor);
+  const UsageSecond::Seen seen = sample.has_details ? Wholly : Coarsely;
+  life().log.add({.from = before.at,
+                  .until = sample.at,
+                  .seen = is_visible ? seen : Partly,
+                  .cpu = sample.cpu - before.cpu - front_cpu,
+                  .front_cpu = front_cpu,
+                  .idle_cpu = in_duration(share * seconds_in(usage.idle_cpu())),
+                  .gpu_works = !usage.gpu_rests(),
+                  .loads = usage.has_new_sign() || sample.waits_for_disk ||
+                           sample.disk_reads != before.disk_reads || sample.loaded_bytes > 0,
+                  .runnable = sample.runnable});
 }
 
 void ActivityRecorder::follow_host(const ProcessSample& sample, const ProcessSample& before) {

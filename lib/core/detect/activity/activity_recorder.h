@@ -65,6 +65,7 @@ class ActivityRecorder {
   void take(ProcessSample sample);
   void add_users_work(ProcessSample& sample);
   void take_usage(const ProcessSample& sample);
+  void log_usage(const ProcessSample& sample, const ProcessSample& before);
   void follow_host(const ProcessSample& sample, const ProcessSample& before);
   void follow_progress(const ProcessSample& sample);
   void follow_wait(Duration passed);

@@ -284,6 +284,19 @@ Assessment with_start(const WorkRecord& record, Assessment found) {
   return start;
 }
 
+/// Since when this host's users or canaries have waited without a sign of life from the node.
+/// Those that gave up within a minute still count. Returns kNever if none waits.
+Time users_wait_since(const WorkRecord& record) {
+  const Time late_at = record.ledger.newest(RequestLedger::Entry::CanaryLate);
+  const Time gave_up_at = record.ledger.newest(RequestLedger::Entry::GivenUp);
+  const Time now = std::max(record.balancer.polled_at, late_at);
+  const Time recent = std::max(record.lived_at(), now - RequestLedger::kSpread);
+  if (record.waiting() == 0 && std::max(late_at, gave_up_at) <= recent) return kNever;
+  const Time began =
+      gave_up_at > recent ? gave_up_at - record.balancer.progress.unanswered().longest : now;
+  return std::max(std::min(record.assessment.since, began), record.lived_at());
+}
+
 /// Of a node whose processes this host does not see.
 Assessment take_report(const WorkRecord& record) {
   if (!record.balancer.remote.is_stuck)
@@ -316,6 +329,14 @@ Assessment assess(const WorkRecord& record) {
   if (found.requests_stall && (found.state == Idle || found.state == Working)) {
     found.state = Stalled;
     found.evidence = Assessment::Evidence::Requests;
+  }
+  found.since = std::min(found.since, assessing::users_wait_since(record));
+  if (found.since == kNever) return found;
+  if (found.state == Idle) found.state = Working;
+  found.is_blocked = !record.probes.blocked.empty();
+  if (found.is_blocked && found.state == Working && found.evidence == Assessment::Evidence::None) {
+    found.state = Stalled;
+    found.evidence = Assessment::Evidence::Blocked;
   }
   return found;
 }

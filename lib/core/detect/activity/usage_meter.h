@@ -46,6 +46,8 @@ class UsageMeter {
   void progressed(Time after);
 
   [[nodiscard]] const ProcessSample& last() const { return last_; }
+  /// The CPU time within kIdleFor that is idle at this node.
+  [[nodiscard]] Duration idle_cpu() const;
   /// Between the last two samples.
   [[nodiscard]] double cores() const { return cores_; }
   /// The time between the last two samples, less the waits for a CPU.
@@ -85,7 +87,6 @@ class UsageMeter {
 
   void follow_cpu(const ProcessSample& sample, bool follows, bool is_hung);
   void follow_preparation(const ProcessSample& sample);
-  [[nodiscard]] Duration idle_cpu() const;
   bool worker_has_grown(const ProcessSample& sample);
   std::uint64_t own_growth(const ProcessSample& sample);
   void earn(ActivitySign sign, std::uint64_t bytes, Time now);

@@ -2,7 +2,10 @@
 //
 //   one model or path fails or starves, while others are served
 //   three requests get nothing for a minute, while their node serves later ones
+//   a node has dropped a request, and that is not sent again
 //   a tenth of the requests is lost for 5 minutes
+//
+// It only counts. Which waiting requests are overdue or dropped is for explain_waits() to say.
 #pragma once
 
 #include <map>
@@ -34,18 +37,23 @@ class LesserLosses {
  private:
   /// The one warning about the whole service.
   struct Whole {
-    enum Kind : std::uint8_t { None, Unproven, Overtaken, Tenth };
+    enum Kind : std::uint8_t { None, Unproven, Overtaken, Dropped, Tenth };
     Kind kind = None;
     UserHarm harm;
   };
 
+  void count_waits(ServiceRecord& service, Time now);
   void judge_parts(ServiceRecord& service, Time now);
-  [[nodiscard]] static Whole find(const ServiceRecord& service, Time now);
+  [[nodiscard]] Whole find(const ServiceRecord& service, Time now) const;
   [[nodiscard]] bool is_over(const ServiceRecord& service, Time now) const;
 
   std::map<std::string, UserHarm> warnings_;
   Whole whole_;
   Time overtaken_at_;  // a request that was overtaken last waited or left
+  std::int64_t overdue_ = 0;
+  std::map<std::uint64_t, Time> dropped_;  // by request: since when it has been found so
+  Time dropped_at_;                        // one was last found that is not sent again
+  std::string dropped_by_;                 // its node
 };
 
 }  // namespace fettle::core

@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <ranges>
 #include <utility>
+#include <vector>
+
+#include "core/detect/activity/explain_waits.h"
 
 namespace fettle::core {
 namespace {
@@ -49,6 +52,61 @@ Time canary_served_at(const ServiceRecord& service) {
   return service.ledger().newest(RequestLedger::Entry::CanaryPassed);
 }
 
+Time silent_since(const WorkRecord& node) {
+  return std::max(node.assessment.since, node.lived_at());
+}
+
+/// The entries of the last minute that came after the node's newest sign of life.
+std::int64_t in_silence(const WorkRecord& node, RequestLedger::Entry entry, Time now) {
+  return node.ledger.count(entry, std::max(node.lived_at(), now - kOutageMinute));
+}
+
+/// Users or canaries of this host have waited there for kSilenceCountsAfter. Counters show that
+/// only up to when they were read.
+bool keeps_waiting(const WorkRecord& node, Time now) {
+  using enum RequestLedger::Entry;
+  const Time known = node.has_counters(now) ? node.counters.read_at() : now;
+  return silent_since(node) <= known - OutageJudge::kSilenceCountsAfter &&
+         node.waiting() + in_silence(node, GivenUp, now) + in_silence(node, CanaryLate, now) > 0;
+}
+
+/// Else the node may be writing one long response. The gateway's generous estimate for a large
+/// prompt outweighs counters that stand, but only for a while, or the alert would come late.
+bool fails_waiting_requests(const WorkRecord& node, bool at_gateway, Time now) {
+  constexpr Duration kPromptExcusesFor = std::chrono::seconds(75);
+  const Assessment& found = node.assessment;
+  const Duration silence = now - silent_since(node);
+  return found.state == Assessment::State::Hung || found.requests_stall || found.is_blocked ||
+         (found.counters.stall && (!at_gateway || silence >= kPromptExcusesFor)) ||
+         silence >= node.balancer.hang_after;
+}
+
+/// Its requests wait in vain, however few they are. A proxy is idle while its engine works, so
+/// without a canary only a pile of requests can tell.
+bool is_hopeless_at(const WorkRecord& node, Time now) {
+  if (node.waiting() == 0) return false;
+  const ProcessActivity& activity = node.activity;
+  const bool piles_up = node.waiting() >= RequestLedger::kLostMin && node.lived_at() != Time{} &&
+                        node.probes.canary_passed_at == Time{};
+  const bool is_idle = activity.idle_for >= OutageJudge::kSilenceCountsAfter && !node.prepares() &&
+                       (piles_up || !activity.may_be_proxy) &&
+                       now - activity.read_at < kOutageMinute;
+  const Time since = std::max(silent_since(node), node.balancer.progress.newest().trickled);
+  const Duration overdue = now - since - node.balancer.served.usual_wait(since);
+  return overdue >= (is_idle || node.is_stuck() ? kOutageMinute : node.balancer.hang_after);
+}
+
+/// Clients may give up behind one long response, or cancel a batch together.
+bool may_excuse_giving_up(const WorkRecord& node) {
+  constexpr Duration kTogetherWithin = std::chrono::seconds(5);
+  using enum RequestLedger::Entry;
+  const Time since = silent_since(node);
+  const bool first_still_runs =
+      node.waiting() > 0 && node.balancer.progress.waits().open_since <= since + kTogetherWithin;
+  return first_still_runs ||
+         node.ledger.newest(GivenUp) - kTogetherWithin <= node.ledger.oldest(GivenUp, since);
+}
+
 }  // namespace
 
 void OutageJudge::Tally::add_failed(const RequestLedger& ledger, RequestLedger::Entry entry,
@@ -59,16 +117,21 @@ void OutageJudge::Tally::add_failed(const RequestLedger& ledger, RequestLedger::
   failing_for = std::max(failing_for, now - ledger.oldest(entry, now - kOutageMinute));
 }
 
-void OutageJudge::Tally::add_still(const WorkRecord& node, const Standstill::Finding& found,
-                                   bool with_canaries) {
-  still_for = std::min(still_for.value_or(found.silent_for), found.silent_for);
-  is_hopeless = is_hopeless || found.is_hopeless;
-  const bool holds_all_up = node.prepares() && found.silent_for >= kOutageMinute && served == 0;
-  if (holds_all_up || found.is_hopeless || found.hangs) {
+void OutageJudge::Tally::add_still(const WorkRecord& node, bool at_gateway, bool with_canaries,
+                                   Time now) {
+  using enum RequestLedger::Entry;
+  const Duration silence = now - silent_since(node);
+  still_for = std::min(still_for.value_or(silence), silence);
+  const bool waits_in_vain = is_hopeless_at(node, now);
+  is_hopeless = is_hopeless || waits_in_vain;
+  const bool fails = waits_in_vain || fails_waiting_requests(node, at_gateway, now);
+  const bool holds_all_up = node.prepares() && silence >= kOutageMinute && served == 0;
+  if (holds_all_up || fails) {
     still += std::min(node.waiting(), std::int64_t(node.balancer.progress.waits().lasting));
     if (served == 0) still += node.elsewhere.waiting();
   }
-  still += found.given_up + (with_canaries ? found.late_canaries : 0);
+  if (fails || !may_excuse_giving_up(node)) still += in_silence(node, GivenUp, now);
+  if (with_canaries) still += in_silence(node, CanaryLate, now);
 }
 
 OutageJudge::Tally OutageJudge::tally(const ServiceRecord& service, Time now) {
@@ -81,24 +144,23 @@ OutageJudge::Tally OutageJudge::tally(const ServiceRecord& service, Time now) {
   // A failing node gets extra canaries, so these count only while they fail at most nodes.
   const bool canaries_count =
       most_nodes(service, [](const WorkRecord& node) { return node.probes.canary_fails; });
-  std::erase_if(standstills_, [&](const auto& one) { return !service.nodes.find(one.first); });
-  std::vector<std::pair<const WorkRecord*, Standstill::Finding>> standing;
+  std::vector<const WorkRecord*> silent;
   for (const auto& [name, node] : service.nodes.all()) {
     all.canary_failed_at = std::max(all.canary_failed_at, node->ledger.newest(CanaryFailed));
     if (canaries_count && node->balancer.gets_traffic)
       all.add_failed(node->ledger, CanaryFailed, now);
-    if (const auto found = standstills_[name].follow(service, name, now)) {
-      standing.emplace_back(node.get(), *found);
+    if (keeps_waiting(*node, now)) {
+      silent.push_back(node.get());
     } else {
       all.served += node->ledger.count(Begun, minute_ago);
       served_at_ = std::max(served_at_, node->ledger.newest(Begun));
     }
   }
-  for (const auto& [node, found] : standing) {
+  for (const WorkRecord* node : silent) {
     // What is left at an isolated node is no outage while the others serve.
     const bool gets_traffic = node->balancer.gets_traffic;
     if (gets_traffic || all.served == 0)
-      all.add_still(*node, found, canaries_count && gets_traffic);
+      all.add_still(*node, service.balancer().is_gateway, canaries_count && gets_traffic, now);
   }
   add_held(service, all, now);
   return all;
@@ -137,10 +199,13 @@ OutageJudge::Outage OutageJudge::find_outage(const ServiceRecord& service, const
             .age = std::max(all.failing_for, all.still_for.value_or(Duration{0}))};
   }
   if (std::string starves = starvation_.finding(service, now); !starves.empty()) {
+    // A dead model is no overload.
+    const bool has_dead_part = any_node(
+        service, [now](const WorkRecord& node) { return explain_waits(node, now).part_waits; });
     return {{std::move(starves)},
             Outage::By::Starvation,
             starvation_.age(now),
-            Starvation::advice(service, now)};
+            has_dead_part ? "" : Starvation::advice(service, now)};
   }
   const RequestLedger& ledger = service.ledger();
   const bool is_own = ledger.lasts(ledger.streak());

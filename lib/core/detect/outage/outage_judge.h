@@ -3,8 +3,8 @@
 // (docs/guide/alerting.md#outages). Pure; it has no clock.
 //
 //   finding                                                    read by        is
-//   most requests of a minute fail, or wait at stalled nodes   Standstill     an outage
-//   one request waits at a node that rests, or for any node    Standstill     an outage
+//   most requests of a minute fail, or wait at stalled nodes   assess()       an outage
+//   one request waits at a node that rests, or for any node    assess()       an outage
 //   most requests get nothing, although the nodes work         Starvation     an outage
 //   three requests in a row are lost, over a minute or more    the ledger     an outage
 //   the same, over several load balancers                      JointStreak    an outage
@@ -21,7 +21,6 @@
 #include <string>
 
 #include "core/detect/outage/lesser_losses.h"
-#include "core/detect/outage/standstill.h"
 #include "core/detect/outage/starvation.h"
 #include "core/detect/record/service_record.h"
 
@@ -31,6 +30,8 @@ class OutageJudge {
  public:
   /// Failures are no outage if Fettle has ended them within this time.
   static constexpr Duration kTimeToRepair = std::chrono::seconds(30);
+  /// What waits at a node counts once that has given no sign of life for this time.
+  static constexpr Duration kSilenceCountsAfter = std::chrono::seconds(45);
   /// An outage is over once requests have been served for so long since the last failure.
   static constexpr Duration kOverAfter = std::chrono::seconds(10);
   static constexpr Duration kLapsesAfter = std::chrono::minutes(5);
@@ -76,7 +77,7 @@ class OutageJudge {
     Time canary_failed_at;
 
     void add_failed(const RequestLedger& ledger, RequestLedger::Entry entry, Time now);
-    void add_still(const WorkRecord& node, const Standstill::Finding& found, bool with_canaries);
+    void add_still(const WorkRecord& node, bool at_gateway, bool with_canaries, Time now);
   };
 
   Tally tally(const ServiceRecord& service, Time now);
@@ -87,7 +88,6 @@ class OutageJudge {
   void lapse(ServiceRecord& service, Time now);
   void end(ServiceRecord& service);
 
-  std::map<std::string, Standstill> standstills_;  // by node
   Starvation starvation_;
   LesserLosses lesser_;
   Outage outage_;

@@ -24,6 +24,7 @@ void CounterRecord::take(const Sample& sample) {
   probed_at_ = sample.at;
   if (has_heartbeat_ || now.running) read_before_ = std::exchange(read_at_, sample.at);
   waiting_ = now.waiting;
+  if (now.running && now.requests() == 0) empty_at_ = sample.at;
   const bool is_deadlocked = now.waiting > 0.0 && now.running.value_or(0) == 0 && now.memory == 0.0;
   track_since(deadlocked_since_, is_deadlocked, sample.at);
   take_ranks(sample);

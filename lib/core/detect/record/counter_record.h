@@ -41,6 +41,8 @@ class CounterRecord {
   [[nodiscard]] std::optional<double> waiting() const { return waiting_; }
   /// refute() came after the newest reading.
   [[nodiscard]] bool is_refuted() const { return is_refuted_; }
+  /// When the newest reading began whose gauges showed no request.
+  [[nodiscard]] Time empty_at() const { return empty_at_; }
   [[nodiscard]] bool is_asleep() const { return is_asleep_; }
   /// The present process has shown counters or slots, at work or idle.
   [[nodiscard]] bool exist() const { return has_shown_ || steps.has_slots(); }
@@ -96,7 +98,7 @@ class CounterRecord {
   std::optional<double> waiting_;
   std::map<std::string, Rank> ranks_;
   Time probed_at_, read_at_, read_before_, responded_at_, responded_before_;
-  Time changed_at_, moved_after_, moved_at_;
+  Time changed_at_, moved_after_, moved_at_, empty_at_;
   Time still_since_ = kNever;
   Time deadlocked_since_ = kNever;
   bool has_shown_ = false;

@@ -25,6 +25,7 @@ void OtherBalancers::follow(Time now) {
       other.used_at = now - SharedWork::kLastsFor;
     }
     track_since(other.waits_since, state == Waits, now - SharedWork::kWaitsFrom);
+    track_since(other.part_waits_since, other.report.part_waits, now);
     take_failures(other, now);
     const bool is_news = std::exchange(other.awaits_service, state == Used || state == Unused);
     if (state != Served) continue;
@@ -68,6 +69,12 @@ std::int64_t OtherBalancers::waiting() const {
   std::int64_t all = 0;
   for (const auto& [host, other] : others_) all += other.report.waiting;
   return all;
+}
+
+Time OtherBalancers::part_waits_since() const {
+  Time since = kNever;
+  for (const auto& [host, other] : others_) since = std::min(since, other.part_waits_since);
+  return since;
 }
 
 std::optional<Time> OtherBalancers::used_at() const {

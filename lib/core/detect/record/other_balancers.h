@@ -27,6 +27,8 @@ class OtherBalancers {
   [[nodiscard]] bool prepare() const;
   /// Their requests that have waited for SharedWork::kWaitsFrom without any sign of work.
   [[nodiscard]] std::int64_t waiting() const;
+  /// Since when one of them has reported SharedWork::part_waits; kNever: none does.
+  [[nodiscard]] Time part_waits_since() const;
   /// When one of them last had a request there. kNever: one may have now. Nothing: one cannot tell.
   [[nodiscard]] std::optional<Time> used_at() const;
   /// Adds their requests to those of this host.
@@ -37,6 +39,7 @@ class OtherBalancers {
     SharedWork report;
     std::optional<Time> used_at;
     Time waits_since = kNever;
+    Time part_waits_since = kNever;
     bool awaits_service = false;  // its previous report was Used or Unused
     Time newest_failure;          // that is in `failed_`, by that host's clock
   };

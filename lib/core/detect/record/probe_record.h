@@ -59,7 +59,6 @@ struct ProbeRecord {
   std::set<std::string> quick_beside_work;  // probes that respond at once while requests run
   std::set<std::string> blocked;            // of those: they time out now
 
-  Time stall_found_at;  // a probe last found that the counters stand with work
   Time canary_passed_at;
   bool has_canary = false;        // one has ended, in whichever way
   bool canary_fails = false;      // it has passed before

@@ -10,6 +10,7 @@
 #include "core/detect/activity/start_activity.h"
 #include "core/detect/activity/usage_meter.h"
 #include "core/detect/activity/waiting_work.h"
+#include "core/detect/record/usage_log.h"
 
 namespace fettle::core {
 
@@ -27,6 +28,7 @@ struct ProcessRecord {
     std::uint64_t id = 0;  // HostReport::life
     Wait wait;
     UsageMeter usage;
+    UsageLog log;
     WaitingWork work;
     JobQueue queue;
     StartActivity start;

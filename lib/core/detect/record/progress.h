@@ -29,6 +29,8 @@ class Progress {
   static constexpr Duration kLastingFrom = std::chrono::seconds(5);
   /// Keep-alive comments add fewer bytes a second to a response than this, and tokens more.
   static constexpr std::uint64_t kIdleBytesPerSecond = 64;
+  /// Any other load balancer than the gateway counts a response's header too.
+  static constexpr std::uint64_t kHeaderBytesMax = 1024;
 
   /// Requests that the newest two lists had or whose age is known, and that do not wait for their
   /// client.

@@ -31,6 +31,10 @@ class ServedWork {
   [[nodiscard]] Time completed_at() const { return completed_at_; }
   [[nodiscard]] Time left_at() const { return left_at_; }
   [[nodiscard]] const FailedRequests& failed() const { return failed_; }
+  /// By the hashes of RequestLook. A `target` of zero stands for the APIs for text.
+  [[nodiscard]] bool has_served(std::uint64_t model, std::uint64_t target) const {
+    return known_.contains(model) && (target == 0 || known_.contains(target));
+  }
   /// For the first bytes of a response, as of then.
   [[nodiscard]] Duration usual_wait(Time at) const { return in_duration(usual_wait_.at(at)); }
 

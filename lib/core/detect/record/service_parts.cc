@@ -48,18 +48,16 @@ ServiceParts::Part* ServiceParts::part_of(std::uint64_t model, const std::string
   }
   Part& part = parts_[name];
   part.used_at = at;
+  if (is_path) part.target = stable_hash(target);
   return &part;
 }
 
 void ServiceParts::served(const EndedRequest& request, Time at) {
   // A request that is no inference may name a model too, as Ollama's /api/show does.
   Part* part = part_of(request.speaks ? request.model : 0, request.origin.target, true, at);
-  if (request.speaks) overtaken(at - request.took);
   if (part == nullptr) return;
   part->ledger.add(RequestLedger::Entry::Whole, at);
-  part->moved_at = at;
-  part->is_overdue = false;
-  if (!part->is_reported) part->usual_wait.add(seconds_in(request.first_token), at);
+  part->served_at = at;
 }
 
 void ServiceParts::lost(const RescuedRequest& request, Time at) {
@@ -69,37 +67,22 @@ void ServiceParts::lost(const RescuedRequest& request, Time at) {
   part->errors.add({request.status, request.error}, request.identity, at);
 }
 
-/// Beyond the usual wait. A loaded model may be writing a long response that is no stream.
-Duration ServiceParts::patience_with(const RequestLook& request, Duration hang_after) const {
-  constexpr Duration kPerByte = std::chrono::milliseconds(2);  // about 125 tokens a second
+Residence ServiceParts::residence_of(const RequestLook& request) const {
   const auto there = loaded_.find(request.server);
+  if (there == loaded_.end()) return Residence::Alone;
   const auto is_asked = [&](const std::string& name) { return names_model(request.model, name); };
-  if (there != loaded_.end() && std::ranges::none_of(there->second, is_asked))
-    return RequestLedger::kSpread;
-  if (request.due != TokensDue::FromStart) return hang_after;
-  return RequestLedger::kSpread + (kPerByte * std::int64_t(request.request_bytes.value_or(0)));
+  if (std::ranges::none_of(there->second, is_asked)) return Residence::Unloaded;
+  return there->second.size() == 1 ? Residence::Alone : Residence::Beside;
 }
 
-void ServiceParts::listed(const std::vector<RequestLook>& running, Duration hang_after, Time at) {
-  for (auto& [name, part] : parts_) {
-    part.waiting = 0;
-    part.is_overdue = false;
+void ServiceParts::starves(OpenRequests::Part hashes, const OpenRequests::Streak& streak, Time at) {
+  Part* part = part_of(hashes.model, "", false, at);
+  for (auto& [name, path] : parts_) {
+    if (part == nullptr && path.target != 0 && path.target == hashes.target) part = &path;
   }
-  for (const RequestLook& request : running) {
-    Part* part = request.speaks ? part_of(request.model, "", false, at) : nullptr;
-    if (part == nullptr || request.client_paced) continue;
-    if (request.answered > 0) {
-      part->moved_at = std::max(part->moved_at, at - (request.age - request.first_token));
-      continue;
-    }
-    ++part->waiting;
-    // In a mere queue, no later request is served first.
-    const Time since = std::max(at - request.age, part->moved_at);
-    const Duration usual = in_duration(part->usual_wait.at(at));
-    if (served_began_ <= since || at - since < usual + patience_with(request, hang_after)) continue;
-    part->is_overdue = true;
-    part->overdue_at = at;
-  }
+  if (part == nullptr || at - part->served_at < RequestLedger::kSpread) return;
+  part->starving = (part->starved_at == at ? part->starving : 0) + streak.waiting;
+  part->starved_at = at;
 }
 
 void ServiceParts::forget_losses() {
@@ -111,7 +94,7 @@ void ServiceParts::forget_losses() {
 void ServiceParts::report(const std::string& name, bool fails) {
   Part& part = parts_.at(name);
   if (!std::exchange(part.is_reported, fails) || fails) return;
-  part = {.usual_wait = part.usual_wait, .used_at = part.used_at, .moved_at = part.moved_at};
+  part = {.target = part.target, .used_at = part.used_at, .served_at = part.served_at};
 }
 
 }  // namespace fettle::core

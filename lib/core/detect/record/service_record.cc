@@ -8,9 +8,6 @@
 namespace fettle::core {
 namespace {
 
-/// A load balancer's log counts the header too.
-constexpr std::uint64_t kHeaderBytesMax = 1024;
-
 /// As DirectorLook::unanswered counts it.
 bool is_counted_error(const EndedRequest& request) {
   return request.ending == Ending::Failed || request.ending == Ending::Cut ||
@@ -19,7 +16,7 @@ bool is_counted_error(const EndedRequest& request) {
 
 /// Its client waited, got at most a header and comments, and left.
 bool was_given_up(const EndedRequest& request) {
-  const std::uint64_t body = request.bytes - std::min(request.bytes, kHeaderBytesMax);
+  const std::uint64_t body = request.bytes - std::min(request.bytes, Progress::kHeaderBytesMax);
   const auto seconds = static_cast<std::uint64_t>(request.took / std::chrono::seconds(1));
   return request.ending == Ending::Left && request.took >= Progress::kPatienceMin &&
          body <= Progress::kIdleBytesPerSecond * (seconds + 1);
@@ -41,7 +38,7 @@ bool has_served_later(const WorkRecord& node, Time began) {
 
 bool has_starved(const EndedRequest& request) {
   return !request.is_attempt && request.speaks && request.ending == Ending::Left &&
-         request.took >= kUnservedAfter && request.bytes <= kHeaderBytesMax;
+         request.took >= kUnservedAfter && request.bytes <= Progress::kHeaderBytesMax;
 }
 
 WorkRecord* ServiceRecord::node_at(const std::string& server) const {
@@ -55,13 +52,11 @@ void ServiceRecord::probed(const Sample& sample, Outcome counted) {
   if (sample.readings.contains(kBypassed)) node->bypassed_until = sample.at + kBypassLastsFor;
   ProbeRecord& probes = node->probes;
   probes.count(sample, counted);
-  if (counted == Outcome::NoProgress) probes.stall_found_at = sample.at + sample.latency;
   if (!sample.canary && sample.from != From::Each) return;
   if (!sample.canary) {
     probes.count_health(sample, counted, node->balancer.running > 0);
   } else if (counted != Outcome::CannotProbe && counted != Outcome::Nothing) {
-    take_canary(*node, sample.outcome, sample.at + sample.latency);
-    if (counted == Outcome::Pass) parts.overtaken(sample.at);
+    take_canary(*node, sample);
   }
   // A probe that passes speaks for rare users only if a probe saw their fault.
   if (counted == Outcome::Refused || (probes.canary_fails && sample.canary)) {
@@ -72,7 +67,9 @@ void ServiceRecord::probed(const Sample& sample, Outcome counted) {
   }
 }
 
-void ServiceRecord::take_canary(WorkRecord& node, Outcome outcome, Time at) {
+void ServiceRecord::take_canary(WorkRecord& node, const Sample& canary) {
+  const Outcome outcome = canary.outcome;
+  const Time at = canary.at + canary.latency;
   const bool passed = outcome == Outcome::Pass || outcome == Outcome::Slow ||
                       outcome == Outcome::Warned || outcome == Outcome::Differs;
   const bool fails = !passed && node.probes.canary_passed_at != Time{};
@@ -82,6 +79,7 @@ void ServiceRecord::take_canary(WorkRecord& node, Outcome outcome, Time at) {
   const bool alone = node.balancer.counts_all ? is_unused : node.has_counters(at);
   if (passed) {
     node.probes.canary_passed_at = at;
+    node.balancer.open.served(canary.at, at);
     takes_posts_ = true;
     if (node.balancer.gets_traffic) ledger_.add(Entry::CanaryPassed, at);
   } else if (fails && !is_slowness(outcome) && outcome != Outcome::Full) {
@@ -89,16 +87,17 @@ void ServiceRecord::take_canary(WorkRecord& node, Outcome outcome, Time at) {
   } else if (fails && alone) {
     node.ledger.add(Entry::CanaryLate, at);
   }
+  node.assessment = assess(node);
 }
 
 void ServiceRecord::watch(const DirectorWatch& watch, Time at) {
   joint_streak.hear(watch.losses_elsewhere, at);
   for (const auto& [name, node] : nodes.all()) {
     node->balancer.remote = {watch.preparing.contains(name), watch.stuck.contains(name)};
+    node->balancer.hang_after = watch.hang_after > Duration{0} ? watch.hang_after : kHangAfter;
     node->assessment = assess(*node);
   }
   balancer_.paused = watch.paused;
-  balancer_.hang_after = watch.hang_after > Duration{0} ? watch.hang_after : kHangAfter;
   balancer_.usual_hold = watch.gateway.usual_hold();
   const auto is_known = [this](const auto& server) {
     const auto known = balancer_.nodes.find(server.second);
@@ -111,8 +110,7 @@ void ServiceRecord::watch(const DirectorWatch& watch, Time at) {
   for (const auto& [node, server] : watch.servers) balancer_.nodes[server] = node;
 }
 
-void ServiceRecord::polled(const DirectorLook& look, bool logged,
-                           const std::vector<std::string>& stalled, Time at) {
+void ServiceRecord::polled(const DirectorLook& look, bool logged, Time at) {
   (balancer_.held == 0 ? balancer_.held_since : balancer_.released_at) = at;
   balancer_.held = static_cast<std::int64_t>(look.waiting);
   const bool is_same = std::exchange(balancer_.process, look.process) == look.process;
@@ -123,15 +121,13 @@ void ServiceRecord::polled(const DirectorLook& look, bool logged,
     if (!logged || recent >= RequestLedger::kLostMin) failed_at_ = at;
   }
   for (const auto& [server, name] : balancer_.nodes) {
-    if (WorkRecord* node = nodes.find(name)) take_server(*node, look, server, logged, at);
+    WorkRecord* node = nodes.find(name);
+    if (node == nullptr) continue;
+    take_server(*node, look, server, logged, at);
+    node->assessment = assess(*node);
   }
   if (look.servers.empty()) return;
-  balancer_.stalled.reset();
-  if (look.rescues) balancer_.stalled.emplace();
-  for (const std::string& server : stalled) {
-    if (balancer_.stalled && balancer_.nodes.contains(server))
-      balancer_.stalled->insert(balancer_.nodes.at(server));
-  }
+  balancer_.is_gateway = look.rescues;
   if (look.requests) take_list(look.requests->running, at);
 }
 
@@ -140,6 +136,7 @@ void ServiceRecord::take_server(WorkRecord& node, const DirectorLook& look,
   BalancerRecord& here = node.balancer;
   const auto seen = look.servers.find(server);
   here.is_polled = true;
+  here.polled_at = at;
   here.counts_all = false;
   here.running = 0;
   if (seen == look.servers.end()) return;
@@ -163,12 +160,16 @@ void ServiceRecord::take_server(WorkRecord& node, const DirectorLook& look,
 void ServiceRecord::take_list(const std::vector<RequestLook>& running, Time at) {
   constexpr Duration kListEvery = std::chrono::seconds(5);
   if (at - users_.list().at < kListEvery) return;
-  const auto is_overtaken = [&](const RequestLook& request) {
-    const WorkRecord* node = node_at(request.server);
-    return node != nullptr && has_served_later(*node, at - request.age);
-  };
-  users_.listed(running, is_overtaken, at);
-  parts.listed(running, balancer_.hang_after, at);
+  users_.listed(running, at);
+  std::map<std::string_view, std::vector<const RequestLook*>> by_server;
+  for (const RequestLook& request : running) {
+    if (request.speaks) by_server[request.server].push_back(&request);
+  }
+  const auto residence_of = [this](const RequestLook& one) { return parts.residence_of(one); };
+  for (const auto& [server, name] : balancer_.nodes) {
+    if (WorkRecord* node = nodes.find(name))
+      node->balancer.open.listed(by_server[server], residence_of, at);
+  }
 }
 
 void ServiceRecord::ended(const EndedRequest& request, Time at) {
@@ -177,6 +178,7 @@ void ServiceRecord::ended(const EndedRequest& request, Time at) {
   if (node != nullptr && request.speaks) {
     BalancerRecord& here = node->balancer;
     here.used_at = at;
+    here.open.ended(request, at);
     if (was_taken(request)) here.taken_at = std::max(here.taken_at, at - request.took);
   }
   const bool error = is_counted_error(request);

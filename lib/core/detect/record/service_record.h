@@ -9,7 +9,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -49,12 +48,10 @@ class ServiceRecord {
  public:
   /// What the load balancer is told, and shows, beside its servers.
   struct Balancer {
-    bool paused = false;  // DirectorWatch::paused
-    Duration hang_after = kHangAfter;
+    bool paused = false;                       // DirectorWatch::paused
     std::optional<Duration> usual_hold;        // GatewayWatch::usual_hold()
     std::map<std::string, std::string> nodes;  // by server
-    /// The nodes that the request judge finds stalled. Nothing: it is not the gateway.
-    std::optional<std::set<std::string>> stalled;
+    bool is_gateway = false;
     std::int64_t held = 0;  // requests that wait for a node at the gateway
     Time held_since;
     Time released_at;  // the last of them went to a node
@@ -67,9 +64,8 @@ class ServiceRecord {
 
   void watch(const DirectorWatch& watch, Time at);
   /// After the nodes' Progress has got the poll. An empty look stands for a poll that failed.
-  /// `logged`: ended() gets every request. `stalled`: Suspicions::stalled.
-  void polled(const DirectorLook& look, bool logged, const std::vector<std::string>& stalled,
-              Time at);
+  /// `logged`: ended() gets every request.
+  void polled(const DirectorLook& look, bool logged, Time at);
   /// A line of the request log.
   void ended(const EndedRequest& request, Time at);
   /// The gateway told what became of a request.
@@ -96,7 +92,7 @@ class ServiceRecord {
   using Entry = RequestLedger::Entry;
 
   [[nodiscard]] WorkRecord* node_at(const std::string& server) const;
-  void take_canary(WorkRecord& node, Outcome outcome, Time at);
+  void take_canary(WorkRecord& node, const Sample& canary);
   void take_server(WorkRecord& node, const DirectorLook& look, const std::string& server,
                    bool logged, Time at);
   void take_list(const std::vector<RequestLook>& running, Time at);

@@ -31,8 +31,7 @@ bool WaitingUsers::is_overdue(const RequestLook& request) const {
                             (per_byte * std::int64_t(request.request_bytes.value_or(0)));
 }
 
-void WaitingUsers::listed(const std::vector<RequestLook>& running,
-                          const std::function<bool(const RequestLook&)>& is_overtaken, Time at) {
+void WaitingUsers::listed(const std::vector<RequestLook>& running, Time at) {
   const RequestLook before = std::exchange(list_, {.at = at}).oldest;
   RequestLook& oldest = list_.oldest;
   for (const RequestLook& request : running) {
@@ -46,9 +45,7 @@ void WaitingUsers::listed(const std::vector<RequestLook>& running,
       note_first_token(request.first_token, *request.request_bytes, first);
     } else if (!request.client_paced) {
       ++list_.waiting;
-      if (!is_overdue(request)) continue;
-      ++list_.overdue;
-      if (is_overtaken(request)) ++list_.overtaken;
+      if (is_overdue(request)) ++list_.overdue;
     }
   }
   list_.oldest_moves = oldest.id != before.id || oldest.answered > before.answered;

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <vector>
 
 #include "core/detect/director_look.h"
@@ -17,17 +16,15 @@ class WaitingUsers {
     Time at;
     std::int64_t writing = 0;
     std::int64_t waiting = 0;
-    std::int64_t overdue = 0;    // of those: a stream whose first token is a minute late
-    std::int64_t overtaken = 0;  // of those: its node has served a later request
-    RequestLook oldest;          // of those that write, if any does
+    std::int64_t overdue = 0;  // of those: a stream whose first token is a minute late
+    RequestLook oldest;        // of those that write, if any does
     bool oldest_moves = false;
   };
 
   /// A user has got a response, or a part of one.
   void served(const EndedRequest& request, Time at);
-  /// All requests that run now. `is_overtaken`: see List::overtaken.
-  void listed(const std::vector<RequestLook>& running,
-              const std::function<bool(const RequestLook&)>& is_overtaken, Time at);
+  /// All requests that run now.
+  void listed(const std::vector<RequestLook>& running, Time at);
   void forget_list() { list_ = {}; }
 
   [[nodiscard]] const List& list() const { return list_; }

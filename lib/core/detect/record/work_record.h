@@ -21,6 +21,7 @@
 #include "core/detect/record/counter_record.h"
 #include "core/detect/record/node_conditions.h"
 #include "core/detect/record/node_settings.h"
+#include "core/detect/record/open_requests.h"
 #include "core/detect/record/other_balancers.h"
 #include "core/detect/record/other_parts.h"
 #include "core/detect/record/probe_record.h"
@@ -51,6 +52,7 @@ struct BalancerRecord {
   explicit BalancerRecord(const CounterRecord& counters) : progress(counters) {}
 
   Progress progress;  // those that run
+  OpenRequests open;  // the same, one by one
   RequestTable table;
   ServedWork served;
   LossCount losses;
@@ -67,6 +69,8 @@ struct BalancerRecord {
 
   // By the newest poll.
   bool is_polled = false;
+  Time polled_at;
+  Duration hang_after = kHangAfter;
   bool gets_traffic = true;
   bool counts_all = false;   // `running` leaves no request out
   std::int64_t running = 0;  // zero after a poll that failed

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/detect/activity/assess.h"
+#include "core/detect/activity/explain_waits.h"
 #include "core/model/hang_limits.h"
 
 namespace fettle::core {
@@ -274,6 +275,7 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
   if (now < queue_until_) all.full.push_back(server);
   if (progress().batches()) all.batching.push_back(server);
   if (record_->prepares() || record_->elsewhere.prepare()) all.preparing.push_back(server);
+  all.dropped.append_range(explain_waits(*record_, now).dropped);
 }
 
 /// If the peers' requests time out too, that may be an overload. Without peers it takes more
@@ -359,6 +361,7 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
   const bool is_accused = view.suspected != DivertCause::None || view.convicted != Conviction::None;
   if (is_accused) view.measurement = measurement_;
   view.work = record_->shared(shared_, now);
+  view.work.part_waits = explain_waits(*record_, now).part_waits;
   shared_ = view.work;
   view.serving =
       !breaker_.is_open() && found_.served_at != Time{} && now - found_.served_at < kQuietAfter;

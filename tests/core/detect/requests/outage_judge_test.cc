@@ -102,8 +102,9 @@ TEST(Outage, ClientsThatGiveUpBehindOneLongResponseCountOnlyAfterAMinute) {
 }
 
 TEST(Outage, AtTheGatewayRequestsThatWaitCountOnlyAtAStalledNode) {
-  Site reads;  // a prompt, in steps of minutes
+  Site reads;  // a long prompt
   reads.look.rescues = true;
+  reads.heartbeat.reset();
   reads.begin("a", 5);
   EXPECT_EQ(reads.until_change(minutes(5)), 0);
 
@@ -115,15 +116,19 @@ TEST(Outage, AtTheGatewayRequestsThatWaitCountOnlyAtAStalledNode) {
   EXPECT_TRUE(within(hung.until_change(minutes(5)), 45, 60));
 }
 
-TEST(Outage, AStallThatAProbeFindsOutweighsTheGatewaysEstimateAfter75Seconds) {
+TEST(Outage, CountersThatStandOutweighTheGatewaysEstimateAfter75Seconds) {
   Site site;
   site.look.rescues = true;
   site.begin("a", 5);
-  const int took = site.until_change(minutes(5), [&] {
-    site.record().probed({.node = "a", .probe = "progress", .at = site.now, .from = From::Turn},
-                         Outcome::NoProgress);
-  });
-  EXPECT_TRUE(within(took, 75, 90));
+  EXPECT_TRUE(within(site.until_change(minutes(5)), 75, 90));
+}
+
+TEST(Outage, AHangThatTheNodesOwnHostReportsCountsWithoutCounters) {
+  Site site;
+  site.heartbeat.reset();
+  site.watch.stuck = {"a"};
+  site.begin("a", 3);
+  EXPECT_TRUE(within(site.until_change(minutes(5)), 45, 60));
 }
 
 TEST(Outage, AFrozenServerWithoutCountersShowsByAHealthPathThatUsuallyResponds) {
@@ -289,7 +294,7 @@ TEST(Outage, IsAsOldAsItsFirstFailureOrItsStandstill) {
   Site hung;
   hung.begin("a", 5);
   const int stood = hung.until_change(minutes(2));
-  EXPECT_GE(hung.judge.age_when_found(), Standstill::kStandsAfter);
+  EXPECT_GE(hung.judge.age_when_found(), OutageJudge::kSilenceCountsAfter);
   EXPECT_LE(hung.judge.age_when_found(), seconds(stood));
 }
 

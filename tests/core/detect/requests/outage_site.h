@@ -116,8 +116,10 @@ class Site {
       }
       node(name).balancer.progress.counted(look, server, now);
       node(name).balancer.progress.listed(list, logged, now);
+      if (std::ranges::contains(stalled, name))
+        node(name).balancer.overdue_after = node(name).balancer.progress.newest().work;
     }
-    record().polled(look, logged, stalled, now);
+    record().polled(look, logged, now);
   }
   void read_counters() {
     for (const auto& [node, server] : watch.servers) {

@@ -21,6 +21,18 @@ class AtTheGateway : public testing::Test, public Site {
            .model = stable_hash(model)},
           now);
   }
+  void three_wait_since(Time began, TokensDue due, const std::string& model = "") {
+    running.clear();
+    for (std::int64_t i = 0; i < 3; ++i) {
+      running.push_back({.id = static_cast<std::uint64_t>(began.ns + i),
+                         .server = "a",
+                         .speaks = true,
+                         .request_bytes = 200,
+                         .age = now - began,
+                         .due = due,
+                         .model = stable_hash(model)});
+    }
+  }
   RescuedRequest loss(const std::string& model, const std::string& path = "/chat") {
     return {.server = "a",
             .origin = {.target = "POST " + path, .bytes = 70},
@@ -111,13 +123,10 @@ TEST_F(AtTheGateway, StreamsThatStillWaitCountIfTheirOwnNodeOvertakesThem) {
       heard({.server = "a",
              .ending = Ending::Whole,
              .speaks = true,
-             .took = is_overtaken ? seconds(1) : now - began},
+             .took = is_overtaken ? seconds(1) : now - began,
+             .streamed = true},
             now);
-      running.assign(3, {.server = "a",
-                         .speaks = true,
-                         .request_bytes = 200,
-                         .age = now - began,
-                         .due = TokensDue::FromStart});
+      three_wait_since(began, TokensDue::FromStart);
     };
     const int took = until_warnings_change(three_wait);
     EXPECT_TRUE(is_overtaken ? within(took, 61, 66) : within(took, 0, 0));
@@ -153,23 +162,20 @@ TEST_F(AtTheGateway, OnlyAListedModelOrAPathThatHasServedIsJudged) {
   EXPECT_TRUE(judge.warnings().contains("the path `/speech`"));
 }
 
-TEST(ServiceParts, PatientClientsStarveOnlyIfLaterOnesAreServedAndTheirModelIsNotLoaded) {
-  const auto starves = [](const std::string& loaded, bool overtaken) {
-    const Time now = Time{} + minutes(10);
-    ServiceRecord service;
-    ServiceParts& parts = service.parts;
-    parts.take_models({{"a", {"big", "small"}}}, {{"a", {loaded}}});
-    parts.overtaken(now - seconds(overtaken ? 5 : 100));
-    const RequestLook waits{
-        .server = "a", .speaks = true, .age = seconds(70), .model = stable_hash("big")};
-    parts.listed({waits, waits, waits}, kHangAfter, now);
-    LesserLosses losses;
-    losses.judge(service, now);
-    return !losses.warnings().empty();
+TEST_F(AtTheGateway, PatientClientsStarveOnlyIfLaterOnesAreServedAndTheirModelIsNotLoaded) {
+  const auto starves_after = [&](const std::string& model, const std::string& served) {
+    const Time began = now;
+    return until_warnings_change([&] {
+      heartbeat = second;
+      if (!served.empty()) answers(served);
+      if (now - began < minutes(5)) three_wait_since(began, TokensDue::Never, model);
+      if (now - began == minutes(5)) running.clear();
+    });
   };
-  EXPECT_TRUE(starves("small", true));
-  EXPECT_FALSE(starves("small", false));
-  EXPECT_FALSE(starves("big", true));
+  EXPECT_EQ(starves_after("big", ""), 0);
+  EXPECT_EQ(starves_after("small", "big"), 0);
+  EXPECT_TRUE(within(starves_after("big", "small"), 60, 70));
+  EXPECT_TRUE(judge.warnings().contains("the model `big`"));
 }
 
 TEST_F(AtTheGateway, ATenthThatIsLostForFiveMinutesIsAWarning) {

@@ -1,0 +1,236 @@
+#include "core/detect/activity/explain_waits.h"
+
+#include <algorithm>
+#include <optional>
+#include <ranges>
+
+#include "core/detect/activity/process_signs.h"
+
+namespace fettle::core {
+namespace explaining {
+namespace {
+
+using Request = OpenRequests::Request;
+using DeadPart = WaitFindings::DeadPart;
+
+/// By this time a list or a report has shown whom the node served in a second.
+constexpr Duration kSettlesWithin = std::chrono::seconds(10);
+/// A part is suspected from this wait on, which is before any alert about its users.
+constexpr Duration kSuspectedAfter = std::chrono::seconds(30);
+/// The gateway sends a dropped request again first, which may spare the restart.
+constexpr Duration kDeadAfter = kDroppedAfter + std::chrono::seconds(15);
+constexpr std::size_t kDroppedMax = 64;
+
+/// The sum of the seconds in which the node served nobody.
+struct FreeTime {
+  Duration length{0}, seen{0}, runnable{0};
+  Duration cpu{0}, front_cpu{0}, idle_cpu{0};
+  int signs = 0;
+
+  void add(const UsageSecond& second) {
+    const Duration more = second.until - second.from;
+    length += more;
+    if (second.seen == UsageSecond::Seen::Wholly) seen += more;
+    if (second.runnable) runnable += more;
+    cpu += second.cpu;
+    front_cpu += second.front_cpu;
+    idle_cpu += second.idle_cpu;
+    if (second.loads || second.gpu_works) ++signs;
+  }
+  /// A log that is flushed, or a page that was evicted, is a single sign.
+  [[nodiscard]] bool shows_work() const {
+    constexpr int kSignsOfWork = 3;
+    const Duration for_front = length / (UsageMeter::kIdleFor / UsageMeter::kFrontCpu);
+    return cpu > idle_cpu || front_cpu > std::max(for_front, idle_cpu) || signs >= kSignsOfWork ||
+           2 * runnable > length;
+  }
+};
+
+bool is_busy(const UsageSecond& second) {
+  return second.gpu_works || second.cpu > 5 * second.idle_cpu;
+}
+
+/// Since when the processes have done nothing but serve others. Returns kNever if they work, and
+/// nullopt if they are not wholly visible or have seldom been free.
+std::optional<Time> find_rest(const WorkRecord& record, Time now) {
+  // Threads spin for a moment after a response, and NVML shows a load for some seconds longer.
+  constexpr Duration kCpuLag = std::chrono::milliseconds(500), kGpuLag = std::chrono::seconds(5);
+  if (!record.processes.are_running || now - record.activity.read_at > kSettlesWithin)
+    return std::nullopt;
+  // The times of other hosts' canaries and users are not known, so short bursts may be theirs.
+  const bool has_other_users = record.settings.has_other_observers || record.elsewhere.exist();
+  FreeTime free;
+  Duration bursts{0};
+  std::optional<Time> since;
+  for (const UsageSecond& second : record.processes.life.log.seconds() | std::views::reverse) {
+    if (second.seen == UsageSecond::Seen::Partly) return since;
+    if (now - second.until < kSettlesWithin) continue;
+    const Duration lag = second.gpu_works ? kGpuLag : kCpuLag;
+    if (!record.balancer.open.served_in({second.from - lag, second.until})) {
+      if (has_other_users && is_busy(second)) {
+        bursts += second.until - second.from;
+      } else {
+        free.add(second);
+      }
+    }
+    if (free.length + bursts < UsageMeter::kIdleFor) continue;
+    if (free.shows_work() || bursts > free.length) return since.value_or(kNever);
+    if (free.seen >= UsageMeter::kIdleFor) since = second.from;
+  }
+  return since;
+}
+
+/// What the node shows, for all of its waits.
+struct Signs {
+  std::optional<Time> rests_since;  // of find_rest()
+  bool has_gauges = false;
+  bool is_empty = false;  // they have lately shown no request
+  std::optional<Time> called_at;
+};
+
+Signs signs_of(const WorkRecord& record, Time now) {
+  constexpr Duration kEmptyLastsFor = std::chrono::seconds(30);
+  const CounterRecord& counters = record.counters;
+  const bool has_gauges =
+      counters.newest().running.has_value() && now - counters.read_at() < RequestLedger::kSpread;
+  const ProcessSample& processes = ProcessSigns(record).last();
+  return {.rests_since = find_rest(record, now),
+          .has_gauges = has_gauges,
+          .is_empty = has_gauges && now - counters.empty_at() < kEmptyLastsFor,
+          .called_at = std::max(processes.called_at, processes.asked_at)};
+}
+
+struct Wait {
+  Time since;
+  bool is_overtaken = false;
+  /// Empty counters show that nothing works on it. They do not if a load or a picture comes first.
+  bool shows_in_counters = false;
+};
+
+struct Explanation {
+  enum class Reason : std::uint8_t { Node, Queue, Work, Unknown, None };
+  Reason reason = Reason::None;
+  Time none_since = kNever;  // nothing has explained the wait since then
+};
+
+Explanation explain(const WorkRecord& record, const Signs& signs, const Wait& wait) {
+  using enum Explanation::Reason;
+  const Assessment::State state = record.assessment.state;
+  if (state == Assessment::State::Preparing || state == Assessment::State::Asleep ||
+      state == Assessment::State::Hung)
+    return {Node};
+  if (!wait.is_overtaken) return {Queue};
+  if ((signs.has_gauges && !signs.is_empty) || signs.rests_since == kNever ||
+      signs.called_at >= wait.since - ProcessSigns::kWaitShowsWithin)
+    return {Work};
+  if (signs.is_empty && wait.shows_in_counters) return {None, wait.since};
+  if (!signs.rests_since) return {Unknown};
+  return {None, std::max(wait.since, *signs.rests_since)};
+}
+
+/// Later work has been served, and not only long ago.
+bool is_overtaken(const OpenRequests& open, Time began, Time now) {
+  return open.served_began() > began + Progress::kTogether &&
+         now - open.served_at() < kDroppedAfter;
+}
+
+/// A server without counters may do nothing for a while in each of its long jobs.
+Duration time_for_long_jobs(const WorkRecord& record) {
+  if (record.counters.exist()) return Duration{0};
+  const Duration usual = std::min<Duration>(
+      kStepsOfAHang * record.balancer.served.longest_response(), record.balancer.hang_after);
+  return std::max<Duration>(usual - kDroppedAfter, Duration{0});
+}
+
+/// Beyond the usual wait. A loaded model may be writing a long response that is no stream.
+Duration patience_with(const Request& request, Duration hang_after) {
+  constexpr Duration kPerByte = std::chrono::milliseconds(2);  // about 125 tokens a second
+  if (request.residence == Residence::Unloaded) return RequestLedger::kSpread;
+  if (request.due != TokensDue::FromStart) return hang_after;
+  return RequestLedger::kSpread + (kPerByte * static_cast<std::int64_t>(request.request_bytes));
+}
+
+void add_request(const WorkRecord& record, const Signs& signs, const Request& request, Time now,
+                 WaitFindings& found) {
+  const BalancerRecord& here = record.balancer;
+  const Explanation why =
+      explain(record, signs,
+              {.since = request.silent_since,
+               .is_overtaken = is_overtaken(here.open, request.began, now),
+               .shows_in_counters = !request.prepares && request.residence == Residence::Alone});
+  if (why.reason <= Explanation::Reason::Queue) return;
+  const bool is_dropped = why.none_since <= now - kDroppedAfter - time_for_long_jobs(record);
+  if (is_dropped && found.dropped.size() < kDroppedMax) found.dropped.push_back(request.id);
+  const Duration overdue = now - request.silent_since - here.served.usual_wait(now);
+  if (!is_dropped && overdue < patience_with(request, here.hang_after)) return;
+  ++found.overdue;
+  const auto streak = here.open.streaks().find(request.part);
+  if (streak != here.open.streaks().end() && streak->second.waiting > 0 &&
+      now - streak->second.since >= RequestLedger::kSpread)
+    found.starving.insert(*streak);
+}
+
+/// Since when all requests for that part have waited for longer than its jobs explain. Returns
+/// kNever if it is not suspected. One request may only have been dropped.
+Time part_waits_since(const WorkRecord& record, OpenRequests::Part part, Time now) {
+  const OpenRequests& open = record.balancer.open;
+  const auto found = open.streaks().find(part);
+  if (found == open.streaks().end()) return kNever;
+  const OpenRequests::Streak& streak = found->second;
+  const Time since = streak.since + time_for_long_jobs(record) + (open.listed_at() - streak.until);
+  const bool is_suspected = streak.waiting + streak.gone > 1 && now - since >= kSuspectedAfter &&
+                            now - streak.until < RequestLedger::kSpread &&
+                            is_overtaken(open, streak.since, now) &&
+                            record.balancer.served.has_served(part.model, part.target);
+  return is_suspected ? since : kNever;
+}
+
+/// A request of a working part runs, or the processes have just begun to work.
+bool has_other_work(const WorkRecord& record, Time now) {
+  constexpr int kSeconds = 3;
+  const auto is_other = [&](const Request& request) {
+    return now - request.began >= std::chrono::seconds(kSeconds) &&
+           part_waits_since(record, request.part, now) == kNever;
+  };
+  const auto newest =
+      record.processes.life.log.seconds() | std::views::reverse | std::views::take(kSeconds);
+  return std::ranges::any_of(record.balancer.open.requests(), is_other) ||
+         std::ranges::all_of(newest, is_busy);
+}
+
+DeadPart find_dead_part(const WorkRecord& record, const Signs& signs, Time since, Time now) {
+  if (since == kNever || !signs.rests_since) return DeadPart::None;
+  const Time none_since = explain(record, signs, {.since = since, .is_overtaken = true}).none_since;
+  if (none_since == kNever) return DeadPart::None;
+  const bool is_due = now - none_since >= kDeadAfter && !has_other_work(record, now);
+  return is_due ? DeadPart::Confirmed : DeadPart::Suspected;
+}
+
+}  // namespace
+}  // namespace explaining
+
+WaitFindings explain_waits(const WorkRecord& record, Time now) {
+  using namespace explaining;
+  const OpenRequests& open = record.balancer.open;
+  const bool is_listed = now - open.listed_at() <= 2 * kSettlesWithin;
+  Time since = kNever;
+  // A tool that the server runs may take any time, and keep the others waiting.
+  if (is_listed && std::ranges::none_of(open.requests(), &Request::stateful)) {
+    for (const auto& [part, streak] : open.streaks())
+      since = std::min(since, part_waits_since(record, part, now));
+  }
+  WaitFindings found{.part_waits = since != kNever};
+  if (const Time heard = record.elsewhere.part_waits_since(); heard != kNever)
+    since = std::min(since, heard - kSuspectedAfter);
+  auto silent = open.requests() | std::views::filter([&](const Request& request) {
+                  return is_listed && !request.has_begun &&
+                         now - request.silent_since >= RequestLedger::kSpread;
+                });
+  if (since == kNever && silent.empty()) return found;
+  const Signs signs = signs_of(record, now);
+  for (const Request& request : silent) add_request(record, signs, request, now, found);
+  found.dead_part = find_dead_part(record, signs, since, now);
+  return found;
+}
+
+}  // namespace fettle::core
