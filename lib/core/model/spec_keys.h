@@ -246,7 +246,8 @@ void describe(Visitor& v, ServiceSpec& service) {
         service.agreement);
   v.key({.name = "restart_slow",
          .doc = "restart a node once that is five times slower than usual, has fallen back to the "
-                "CPU, or is idle and gives only 503; `version: 2` makes true the default"},
+                "CPU, has a dead model, or is idle and gives only 503; `version: 2` makes true the "
+                "default"},
         service.restart_slow);
   v.key({.name = "quiet_crashes",
          .doc = "send only a notice for a crash that the gateway bridges within 30 s; `version: 2` "
