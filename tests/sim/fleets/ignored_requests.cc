@@ -24,15 +24,25 @@ void IgnoredRequests::delivered(const core::Alert& alert) {
 }
 
 bool IgnoredRequests::must_end(const Request& request) const {
-  return play_.scenario.shows_progress() && request.api != Api::Responses;
+  const Scenario& scenario = play_.scenario;
+  if (request.is_dropped) return scenario.shows_progress() && request.api != Api::Responses;
+  return scenario.fault != Fault::DeadModel || !scenario.is_for_dead_model(request) ||
+         scenario.host != HostKind::UnreadableLoad;
 }
 
 void IgnoredRequests::check() {
+  if (play_.scenario.fault == Fault::DeadModel) return check_dead_model();
   for (const auto& node : nodes_) {
-    const std::optional<Instant> since = node->ignores_since();
-    if (!since) continue;
-    if (play_.scenario.fault == Fault::DroppedRequest) check_dropped(*node, *since);
+    if (const auto since = node->ignores_since()) check_dropped(*node, *since);
   }
+}
+
+/// An operator hears of it, also if no restart is due.
+void IgnoredRequests::check_dead_model() {
+  if (!nodes_.front()->ignores_since() || !alerts_.empty()) return untold_since_.reset();
+  untold_since_ = untold_since_.value_or(play_.clock.now());
+  if (play_.clock.now() - *untold_since_ > kDroppedAfter + (2 * kAlertWithin))
+    play_.violate("told: the requests for a dead model wait, and no alert is sent");
 }
 
 void IgnoredRequests::check_dropped(const Node& node, Instant since) {

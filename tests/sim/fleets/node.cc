@@ -78,7 +78,8 @@ std::unique_ptr<gateway::ServerPort> Node::open(const Request* request, bool fre
   return std::make_unique<Port>(*this, connections_made_, link);
 }
 
-/// A request that has waited for long may move to a peer's queue, or leave a node that is held up.
+/// The gateway may let a peer race a node at which a response pauses. A silent tool call and a
+/// response in a long queue give it no reason for that.
 void Node::count_attempt(const Request& request) {
   constexpr Instant kLongWait = seconds(100);
   Play::Fate& fate = play_.fates[request.id];
@@ -86,14 +87,14 @@ void Node::count_attempt(const Request& request) {
   ++fate.connections.at(index_);
   const Instant now = play_.clock.now();
   const Play::Attempt last = std::exchange(fate.newest, {index_, fate.tries, now});
-  const bool is_held_up = scenario_.look_alike == LookAlike::Neighbour ||
-                          scenario_.look_alike == LookAlike::Compilation;
+  if (last.of_try != fate.tries) return;
   if (fate.was_dropped && request.api == Api::Responses)
     play_.violate("no harm: a request with a server's tool is sent again: " +
                   request_name(request));
-  if (!play_.behind_fettle || scenario_.fault != Fault::None || is_held_up) return;
-  if (last.of_try == fate.tries && now - last.at >= kLongWait &&
-      (last.has_begun || last.node == index_))
+  const bool never_pauses =
+      scenario_.look_alike == LookAlike::SilentCall || scenario_.look_alike == LookAlike::LongQueue;
+  const bool is_needless = last.node == index_ || (never_pauses && last.has_begun);
+  if (scenario_.fault == Fault::None && now - last.at >= kLongWait && is_needless)
     play_.violate("no harm: a request that was not dropped is sent again: " +
                   request_name(request));
 }

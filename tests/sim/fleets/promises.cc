@@ -66,7 +66,7 @@ void Promises::try_ended(const Request& request, TryEnd end, const std::string& 
 void Promises::still_waits(const Request& request) {
   const Scenario& scenario = play_.scenario;
   const bool is_slow = scenario.fault == Fault::Slow || scenario.fault == Fault::StaysSlow;
-  if (request.is_dropped && !ignored_.must_end(request)) return;
+  if (!ignored_.must_end(request)) return;
   if (!play_.behind_fettle || is_slow || scenario.returns == Return::Never) return;
   if (play_.clock.now() < play_.fates[request.id].asked_at + kHeldFor ||
       scenario.has_fatal_request())
