@@ -236,7 +236,7 @@ function table(title, { skip, ways, engines, upgrades, concurrency = true }, pla
     await Promise.all(rows.map(([way, engine]) => t.test(`${way}, ${engine}`, { concurrency: 1 }, async (row) => {
       const boxes = [];
       await play(row, scene, way, engine, boxes).catch(async (error) => {
-        for (const box of boxes) {
+        for (const box of boxes.filter(({ host }) => host)) {
           const cli = `${box.owner.byRoot ? '' : AS_USER} ${box.way.cli}`;
           console.error(`--- ${way}, ${engine}`, await box.asRoot(`set +e; cat ${ALERTS}; ${evidence(cli)}`).catch(String));
         }
