@@ -6,7 +6,6 @@
 // usual yield is a mean, not a best, and a loss counts only as far as kCanaries in a row show it.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -24,36 +23,21 @@ class DraftYield {
   /// Takes a canary with so many tokens in a step. `step_times`: the time of its steps, as a
   /// multiple of the usual one. Returns the factor that makes this the multiple for a token: above
   /// 1 if drafts are lost, below 1 if its steps had more tokens than usual.
-  double take(std::uint64_t model, double tokens_in_step, double step_times) {
-    if (model != model_) *this = {};
-    model_ = model;
-    const double steps = 1 / std::max(tokens_in_step, 1.0);
-    // A server that only gathers its tokens into rarer events has no more drafts accepted.
-    const bool counts = step_times < kLearnsBelow;
-    if (counts) recent_.push_back(steps);
-    if (recent_.empty()) return 1;
-    const double usual = known_ > 0 ? usual_ : recent_.front();
-    const double lasting = known_ < kKnownAfter ? usual : std::ranges::min(recent_);
-    const double factor = std::min(steps, std::max(usual, lasting)) / usual;
-    if (recent_.size() < kCanaries) return factor;
-    if (factor < kLearnsBelow) {
-      known_ = std::min(known_ + 1, kMeanOf);
-      usual_ += (recent_.front() - usual_) / known_;
-    }
-    recent_.erase(recent_.begin());
-    return factor;
-  }
+  double take(std::uint64_t model, double tokens_in_step, double step_times);
 
   template <typename Archive>
   friend void fields(Archive& ar, DraftYield& v) {
-    ar(v.model_, v.recent_, v.usual_, v.known_);
+    ar(v.model_, v.recent_, v.usual_, v.squares_, v.known_);
   }
 
  private:
+  [[nodiscard]] double lasting_loss() const;
+
   std::uint64_t model_ = 0;
   std::vector<double> recent_;  // steps for a token, of the canaries that are not yet in the mean
   double usual_ = 1;            // steps for a token
-  double known_ = 0;            // canaries in that mean
+  double squares_ = 1;          // the mean of their squares
+  double known_ = 0;            // canaries in those means
 };
 
 }  // namespace fettle::core
