@@ -335,6 +335,9 @@ bool is_stale(const State& state, const NodeState& node) {
     const auto& lookers = lookers_from(node, question.from);
     const bool optional = state.level >= kGateHostReports && question.from == From::Host;
     if (!decides && (bad || optional || lookers.empty())) return false;
+    const auto [verdict, cause] = answer_to(node, question);
+    const std::string& name = service->nodes.at(node.place).name;
+    if (!bad && responses_outweigh(state, name, question, {verdict, cause})) return false;
     const auto views = std::ranges::count_if(lookers, [&](const std::string& member) {
       return said_by(node, member, question) != nullptr;
     });

@@ -129,7 +129,8 @@ std::optional<Loss> JudgedNode::ended(const EndedRequest& request, const Balance
   const bool works = request.overtaken ? found_.silence.overdue && !found_.silence.stalled
                                        : progress().running() > 0 && !stands;
   if (!outlived) table().ended(request, works, at);
-  if (!outlived) progress().ended(request, at);
+  // A new process may get requests before a probe notices it, so a good response always counts.
+  if (!outlived || request.ending == Ending::Whole) progress().ended(request, at);
   if (!outlived && (request.speaks || !setting.logged)) responses_.ended(request, at);
   const bool whole = request.ending == Ending::Whole;
   const bool failed = request.ending == Ending::Failed || request.ending == Ending::Cut;

@@ -248,6 +248,17 @@ TEST_F(ProbesFail, TheQueueMovesOnceTheNewProcessServesRequestsThatHaveWaited) {
   EXPECT_FALSE(after(seconds(10), "bc").queue_moves);
 }
 
+TEST_F(ProbesFail, RequestsThatReachANewProcessBeforeAnyProbeSpeakForIt) {
+  watch.bad["a"] = Outcome::Exited;
+  judge.watch(watch, now);
+  probe(Outcome::Refused);
+  after(seconds(5));
+  probe(Outcome::Pass);
+  after(seconds(3));
+  complete("a", seconds(4));
+  EXPECT_TRUE(after(seconds(1)).queue_moves);
+}
+
 TEST_F(ProbesFail, AGetSpeaksForNobody) {
   probe(Outcome::Timeout);
   complete("a", milliseconds(1), false);
