@@ -111,7 +111,7 @@ void ActivityRecorder::begin_life(std::uint64_t id) {
   constexpr int kDoublingsMax = 3;
   if (life().id != 0 && notes_.hung_while_busy)
     record_->processes.doublings = std::min(record_->processes.doublings + 1, kDoublingsMax);
-  life() = {.id = id};
+  life() = {.id = id, .start = life().start.successor()};
   notes_ = {};
   record_->assessment = {};
   jobs_before_start_ = std::max(jobs_before_start_, std::exchange(queued_jobs_, 0));

@@ -54,6 +54,12 @@ Assessment assess_start(const StartFacts& facts, const StartLimits& limits) {
   return found;
 }
 
+StartActivity StartActivity::successor() const {
+  StartActivity next;
+  next.good_bytes_ = good_bytes_;
+  return next;
+}
+
 /// Whatever cannot be read counts as work.
 void StartActivity::take(const UsageMeter& usage, const ProcessSample& before,
                          const HangSettings& settings) {
@@ -70,11 +76,19 @@ void StartActivity::take(const UsageMeter& usage, const ProcessSample& before,
     loaded_ += usage.had_cpu_for();
 }
 
+/// A compiler may show nothing for as long as its last sign has earned. But every program takes
+/// memory in its first seconds, and about as much as in a good start is no sign of a compiler.
+bool StartActivity::has_earned_time(const UsageMeter& usage) const {
+  constexpr Duration kStartsUpFor = std::chrono::seconds(10);
+  const bool is_usual = usage.prepared_at() - seen_at_ <= kStartsUpFor &&
+                        usage.last().anonymous_bytes < good_bytes_ + (good_bytes_ / 4);
+  return !usage.preparation().empty() && !is_usual;
+}
+
 /// A worker that has served may be left from the start before. Only its rest speaks for a hang.
 StartFacts StartActivity::facts(const UsageMeter& usage, bool has_served) const {
   const Time now = usage.last().at;
-  // A compiler may show nothing for as long as its last sign has earned.
-  const bool may_stall = !has_served && usage.last().may_start && usage.preparation().empty();
+  const bool may_stall = !has_served && usage.last().may_start && !has_earned_time(usage);
   return {.now = now,
           .age = now - std::min(seen_at_, now),
           .idle_for = std::min(now - worked_at_, usage.idle_for()),
@@ -91,6 +105,7 @@ void StartActivity::describe(const UsageMeter& usage, bool has_served, const Han
                              Sample& sample) {
   const Time now = usage.last().at;
   StartReport& start = sample.host.start;
+  if (has_served && !has_served_) good_bytes_ = usage.last().anonymous_bytes;
   start.served = has_served_ = has_served;
   if (has_served && !took_) took_ = reading_in<Duration>(sample.readings, "age");
   const Duration shown = start.took > Duration{0} ? start.took : Duration::max();  // by its log

@@ -9,6 +9,7 @@
 // for hung once all of those hosts do (health/starts.h).
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "core/detect/activity/usage_meter.h"
@@ -31,6 +32,9 @@ Assessment assess_start(const StartFacts& facts, const StartLimits& limits);
 /// Gathers the facts of one start from its samples, and reports its assessment.
 class StartActivity {
  public:
+  /// The same for the node's next start, with what this one has shown of a good start.
+  [[nodiscard]] StartActivity successor() const;
+
   /// After `usage` has taken the sample that follows `before`.
   void take(const UsageMeter& usage, const ProcessSample& before, const HangSettings& settings);
   void progressed() { stalled_for_ = {}; }
@@ -43,6 +47,7 @@ class StartActivity {
 
  private:
   [[nodiscard]] StartFacts facts(const UsageMeter& usage, bool has_served) const;
+  [[nodiscard]] bool has_earned_time(const UsageMeter& usage) const;
 
   std::optional<Duration> took_;
   bool has_served_ = false;
@@ -51,6 +56,7 @@ class StartActivity {
   Duration stalled_for_{0};
   bool shares_gpu_ = false;
   Duration loaded_{0};
+  std::uint64_t good_bytes_ = 0;  // anonymous, when the newest good start was first seen to serve
 };
 
 }  // namespace fettle::core

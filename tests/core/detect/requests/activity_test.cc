@@ -455,6 +455,8 @@ constexpr StartLimits kUsualLimits{
 int start_hangs_after(const Each& each, const StartLimits& limits = kUsualLimits) {
   Engine engine;
   engine.rule.watch({.hangs = {.start = limits}});
+  engine.now.anonymous_bytes = 60 * kMiB;
+  engine.run(1, kBusy, [](auto& one, int) { one.served_at = one.at; });
   ++engine.life;
   engine.now = {
       .at = engine.now.at, .has_details = true, .io = 0, .gpu = GpuUse::NoGpu, .may_start = true};
@@ -479,6 +481,19 @@ TEST(StartActivity, ItIsHungAtTheFirstOfItsLimits) {
   EXPECT_EQ(start_hangs_after(rests, {}), 0);
   EXPECT_EQ(start_after(65, spins_in_start, kUsualLimits),
             (StartReport{.stall = StartStall{seconds(90), seconds(30)}}));
+}
+
+TEST(StartActivity, ItsUsualMemoryEarnsNoTimeInItsFirstSeconds) {
+  const auto after_burst = [](int second, std::uint64_t mebibytes) {
+    return start_hangs_after([=](auto& one, int at) {
+      one.cpu += kBusy;
+      one.faulted_bytes = at == second ? mebibytes * kMiB : 0;
+      one.anonymous_bytes += one.faulted_bytes;
+    });
+  };
+  EXPECT_EQ(after_burst(2, 60), 2 + 90);
+  EXPECT_EQ(after_burst(2, 80), 2 + 240);
+  EXPECT_EQ(after_burst(20, 60), 20 + 180);
 }
 
 TEST(StartActivity, AWaitForANeighbourDoesNotCount) {
