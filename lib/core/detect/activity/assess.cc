@@ -54,13 +54,17 @@ std::optional<Time> assess_requests(const WorkRecord& record) {
   return stalls ? std::optional(worked_at) : std::nullopt;
 }
 
-Activity activity_of(const ProcessSigns& node) {
+bool progresses(const ProcessSigns& node) {
   // Counters are read every 5 s, and show only that they have moved since the reading before.
   constexpr Duration kProgressLasts = std::chrono::seconds(15);
+  return node.last().at - node.life().progress_at < kProgressLasts;
+}
+
+/// Progress is an activity only beside a health path that fails. Otherwise it ends the wait.
+Activity activity_of(const ProcessSigns& node) {
   if (node.is_stopped()) return Activity::Stopped;
   const Time progress_at = node.life().progress_at;
-  if (progress_at >= node.health().fails_since && node.last().at - progress_at < kProgressLasts)
-    return Activity::Progress;
+  if (progress_at >= node.health().fails_since && progresses(node)) return Activity::Progress;
   if (!node.usage().preparation().empty()) return Activity::Preparing;
   if (node.usage().gpu_rests() && node.usage().idle_for() >= UsageMeter::kIdleFor)
     return Activity::Idle;
@@ -268,7 +272,7 @@ Assessment assess_processes(const WorkRecord& record) {
     found.state = State::Stalled;
   } else if (activity == Activity::Preparing) {
     found.state = State::Preparing;
-  } else if (activity == Activity::Progress || found.since != kNever) {
+  } else if (progresses(node) || found.since != kNever) {
     found.state = State::Working;
   }
   return found;

@@ -76,11 +76,12 @@ void UsageMeter::follow_cpu(const ProcessSample& sample, bool follows, bool is_h
   const int in_a_row = idle_cores_ < kPollsFrom ? 3 : 12;
   cores_ = follows ? seconds_in(sample.cpu - last_.cpu) / seconds_in(sample.at - last_.at) : 0;
   runnable_ = sample.runnable ? std::min(runnable_ + 1, in_a_row) : 0;
-  const bool reads = sample.waits_for_disk || sample.disk_reads != last_.disk_reads;
+  const bool reads = works_with_disk(sample);
   if (!follows || reads || cores_ >= kBusyCores || runnable_ == in_a_row) {
     used_.clear();
     rests_since_ = sample.at;
   }
+  excuse_new_clients(sample);
   used_.push_back({sample.at, sample.cpu - sample.front_cpu, sample.front_cpu});
   while (used_.size() > 1 && sample.at - used_[1].at >= kIdleFor) used_.pop_front();
   const int factor = is_hung ? 3 : 1;
@@ -92,6 +93,27 @@ void UsageMeter::follow_cpu(const ProcessSample& sample, bool follows, bool is_h
     used_.pop_front();
     rests_since_ = used_.front().at;
   }
+}
+
+/// A server that runs some code for the first time, as when a client leaves, reads a few pages.
+/// Work reads more, or again and again. Behind a closed port, each read counts.
+bool UsageMeter::works_with_disk(const ProcessSample& sample) {
+  constexpr std::size_t kSamplesOfWork = 3;
+  if (!sample.waits_for_disk && sample.disk_reads == last_.disk_reads) return false;
+  std::erase_if(read_at_, [&](Time at) { return sample.at - at > kIdleFor; });
+  read_at_.push_back(sample.at);
+  return !sample.port_open || read_at_.size() >= kSamplesOfWork ||
+         excess_over(sample.disk_reads, last_.disk_reads) >= kSignBytes;
+}
+
+/// A hung engine still takes requests, and llama.cpp needs 20 ms to apply its template to each. A
+/// front process has its own allowance for that.
+void UsageMeter::excuse_new_clients(const ProcessSample& sample) {
+  constexpr Duration kForEachClient = std::chrono::milliseconds(30);
+  if (sample.front_cpu > Duration{0}) return;
+  const Duration excused = std::min(sample.cpu - last_.cpu,
+                                    kForEachClient * static_cast<std::int64_t>(sample.new_clients));
+  for (Used& earlier : used_) earlier.cpu += excused;
 }
 
 bool UsageMeter::works_slowly_since(Time since) const {

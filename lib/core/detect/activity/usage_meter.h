@@ -86,6 +86,8 @@ class UsageMeter {
   };
 
   void follow_cpu(const ProcessSample& sample, bool follows, bool is_hung);
+  bool works_with_disk(const ProcessSample& sample);
+  void excuse_new_clients(const ProcessSample& sample);
   void follow_preparation(const ProcessSample& sample);
   bool worker_has_grown(const ProcessSample& sample);
   std::uint64_t own_growth(const ProcessSample& sample);
@@ -93,7 +95,8 @@ class UsageMeter {
 
   ProcessSample last_;
   RemoteActivity remote_;
-  std::deque<Used> used_;  // since rests_since_, and for about kIdleFor at most
+  std::deque<Used> used_;     // since rests_since_, and for about kIdleFor at most
+  std::deque<Time> read_at_;  // the samples within kIdleFor that showed a use of the disk
   Time rests_since_, gpu_used_;
   Time stopped_since_ = kNever;
   double cores_ = 0;

@@ -253,7 +253,8 @@ TEST(BusyNode, RanksMayWaitOnTheirGpusForOneThatCompiles) {
   const auto at_level = [&](std::uint32_t level) {
     return decode<ActivityReport>(encode(report, level), level).value();
   };
-  EXPECT_EQ(at_level(kGateSomeGpusWork), report);
+  EXPECT_EQ(at_level(kGateAssessment), report);
+  EXPECT_EQ(at_level(kGateSomeGpusWork).signs, report.signs);
   EXPECT_EQ(to_string(at_level(kGateSomeGpusWork - 1)), "computing: its CPU works, its GPU works");
 }
 
@@ -326,10 +327,10 @@ TEST(PreparingNode, ABurstJustBeforeTheStandstillCountsUnlessTheGpuOrATokenRefut
     engine.run(1, kBusy, [=](auto& one, int) { one.served_at = token_follows ? one.at : Time{}; });
     return engine.stands(gpu).run(700, kBusy);
   };
-  EXPECT_EQ(after_burst(GpuUse::NoGpu, false), 281);
-  EXPECT_EQ(after_burst(GpuUse::Busy, false), 43);
-  EXPECT_EQ(after_burst(GpuUse::PartlyBusy, false), 361);
-  EXPECT_EQ(after_burst(GpuUse::Unattributed, false), 341);
+  EXPECT_EQ(after_burst(GpuUse::NoGpu, false), 249);
+  EXPECT_EQ(after_burst(GpuUse::Busy, false), 40);
+  EXPECT_EQ(after_burst(GpuUse::PartlyBusy, false), 265);
+  EXPECT_EQ(after_burst(GpuUse::Unattributed, false), 261);
   EXPECT_EQ(after_burst(GpuUse::NoGpu, true), 40);
 }
 
@@ -358,7 +359,7 @@ TEST(PreparingNode, GrowthCountsAlthoughTheStandstillIsSeenOnlyLater) {
   engine.run(1, kBusy, [](auto& one, int) { one.anonymous_bytes = one.faulted_bytes = 88 * kMiB; });
   engine.now.faulted_bytes = 0;
   engine.run(20, kBusy);
-  EXPECT_EQ(engine.stands().run(700, kBusy), 283);
+  EXPECT_EQ(engine.stands().run(700, kBusy), 251);
 }
 
 TEST(FailingHealthPath, OnlyWorkOutweighsIt) {
@@ -480,7 +481,7 @@ TEST(StartActivity, ItIsHungAtTheFirstOfItsLimits) {
   EXPECT_EQ(start_hangs_after(spins_in_start, {.idle = minutes(1)}), 0);
   EXPECT_EQ(start_hangs_after(rests, {}), 0);
   EXPECT_EQ(start_after(65, spins_in_start, kUsualLimits),
-            (StartReport{.stall = StartStall{seconds(90), seconds(30)}}));
+            (StartReport{.sight = Sight::Engine, .stall = StartStall{seconds(90), seconds(30)}}));
 }
 
 TEST(StartActivity, ItsUsualMemoryEarnsNoTimeInItsFirstSeconds) {

@@ -57,6 +57,17 @@ TEST(Assessment, ItsDeadlineIsWhenTheHangIsConfirmed) {
 /// A hang that holds llama.cpp's lock blocks /props, so no canary is sent.
 TEST(Assessment, ABusySlotIsWorkAtIdleProcesses) { EXPECT_EQ(Engine().stands().run(60), 20); }
 
+TEST(Assessment, TakingRequestsIsNoWork) {
+  const auto hung_after = [](std::uint64_t clients) {
+    return Engine().stands().run(60, milliseconds(5), [=](auto& one, int second) {
+      one.new_clients = second % 2 == 0 ? clients : 0;
+      one.cpu += milliseconds(second % 2 == 0 ? 22 : 0);
+    });
+  };
+  EXPECT_EQ(hung_after(1), 20);
+  EXPECT_EQ(hung_after(0), 40) << "the same CPU time without a cause";
+}
+
 TEST(Assessment, AnEngineThatWasPausedDoesNotHang) {
   Loading engine;
   engine.stands();
@@ -95,9 +106,17 @@ TEST(StuckLoad, UsersMayGiveUpAndTryAgain) {
   EXPECT_EQ(Loading().run(300, milliseconds(1), retries), 125);
 }
 
+TEST(StuckLoad, AFewPagesOfCodeThatAreReadOnceAreNoWork) {
+  const auto reads_once = [](auto& one, int second) {
+    if (second == 100) one.disk_reads += kMiB / 4;
+  };
+  EXPECT_EQ(Loading().run(300, milliseconds(1), reads_once), 120);
+}
+
 TEST(StuckLoad, AnyWorkOrAnyDoubtExplainsTheWait) {
   const std::map<std::string, Each> signs{
       {"a slow disk", [](auto& one, int) { one.waits_for_disk = true; }},
+      {"slow reads", [](auto& one, int at) { one.disk_reads += at % 9 == 0 ? 4096U : 0U; }},
       {"a slow download", [](auto& one, int at) { one.loaded_bytes = at % 100 == 0 ? 1500 : 0; }},
       {"a remote model", [](auto& one, int) { one.asked_at = one.work.waits_since; }},
       {"a client such as ssh", [](auto& one, int) { one.io.reset(); }},
