@@ -194,17 +194,23 @@ void ActivityRecorder::log_usage(const ProcessSample& sample, const ProcessSampl
   using enum UsageSecond::Seen;
   const Duration front_cpu = sample.front_cpu - before.front_cpu;
   const double share = seconds_in(passed) / seconds_in(UsageMeter::kIdleFor);
+  // While a request waits, the counters are read up to twice a second, and the engine responds.
+  constexpr Duration kForReading = std::chrono::milliseconds(3);
+  const CounterRecord& counters = record_->counters;
+  const int readings =
+      (counters.read_at() >= before.at ? 1 : 0) + (counters.read_before() >= before.at ? 1 : 0);
   const UsageSecond::Seen seen = sample.has_details ? Wholly : Coarsely;
-  life().log.add({.from = before.at,
-                  .until = sample.at,
-                  .seen = is_visible ? seen : Partly,
-                  .cpu = sample.cpu - before.cpu - front_cpu,
-                  .front_cpu = front_cpu,
-                  .idle_cpu = in_duration(share * seconds_in(usage.idle_cpu())),
-                  .gpu_works = !usage.gpu_rests(),
-                  .loads = usage.has_new_sign() || sample.waits_for_disk ||
-                           sample.disk_reads != before.disk_reads || sample.loaded_bytes > 0,
-                  .runnable = sample.runnable});
+  life().log.add(
+      {.from = before.at,
+       .until = sample.at,
+       .seen = is_visible ? seen : Partly,
+       .cpu = sample.cpu - before.cpu - front_cpu,
+       .front_cpu = front_cpu,
+       .idle_cpu = in_duration(share * seconds_in(usage.idle_cpu())) + (readings * kForReading),
+       .gpu_works = !usage.gpu_rests(),
+       .loads = usage.has_new_sign() || sample.waits_for_disk ||
+                sample.disk_reads != before.disk_reads || sample.loaded_bytes > 0,
+       .runnable = sample.runnable});
 }
 
 void ActivityRecorder::follow_host(const ProcessSample& sample, const ProcessSample& before) {

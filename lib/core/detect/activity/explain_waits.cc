@@ -38,10 +38,11 @@ struct FreeTime {
     if (second.loads || second.gpu_works) ++signs;
   }
   /// A log that is flushed, or a page that was evicted, is a single sign.
-  [[nodiscard]] bool shows_work() const {
+  [[nodiscard]] bool shows_work(int tolerance) const {
     constexpr int kSignsOfWork = 3;
     const Duration for_front = length / (UsageMeter::kIdleFor / UsageMeter::kFrontCpu);
-    return cpu > idle_cpu || front_cpu > std::max(for_front, idle_cpu) || signs >= kSignsOfWork ||
+    const Duration allowed = tolerance * idle_cpu;
+    return cpu > allowed || front_cpu > std::max(for_front, allowed) || signs >= kSignsOfWork ||
            2 * runnable > length;
   }
 };
@@ -51,8 +52,9 @@ bool is_busy(const UsageSecond& second) {
 }
 
 /// Since when the processes have done nothing but serve others. Returns kNever if they work, and
-/// nullopt if they are not wholly visible or have seldom been free.
-std::optional<Time> find_rest(const WorkRecord& record, Time now) {
+/// nullopt if they are not wholly visible or have seldom been free. They may use `tolerance`
+/// times the CPU of idle processes.
+std::optional<Time> find_rest(const WorkRecord& record, int tolerance, Time now) {
   // Threads spin for a moment after a response, and NVML shows a load for some seconds longer.
   constexpr Duration kCpuLag = std::chrono::milliseconds(500), kGpuLag = std::chrono::seconds(5);
   if (!record.processes.are_running || now - record.activity.read_at > kSettlesWithin)
@@ -74,7 +76,7 @@ std::optional<Time> find_rest(const WorkRecord& record, Time now) {
       }
     }
     if (free.length + bursts < UsageMeter::kIdleFor) continue;
-    if (free.shows_work() || bursts > free.length) return since.value_or(kNever);
+    if (free.shows_work(tolerance) || bursts > free.length) return since.value_or(kNever);
     if (free.seen >= UsageMeter::kIdleFor) since = second.from;
   }
   return since;
@@ -83,6 +85,7 @@ std::optional<Time> find_rest(const WorkRecord& record, Time now) {
 /// What the node shows, for all of its waits.
 struct Signs {
   std::optional<Time> rests_since;  // of find_rest()
+  bool works_clearly = false;       // by more than frequent probes can cost
   bool has_gauges = false;
   bool is_empty = false;  // they have lately shown no request
   std::optional<Time> called_at;
@@ -90,11 +93,13 @@ struct Signs {
 
 Signs signs_of(const WorkRecord& record, Time now) {
   constexpr Duration kEmptyLastsFor = std::chrono::seconds(30);
+  constexpr int kClearWork = 5;
   const CounterRecord& counters = record.counters;
   const bool has_gauges =
       counters.newest().running.has_value() && now - counters.read_at() < RequestLedger::kSpread;
   const ProcessSample& processes = ProcessSigns(record).last();
-  return {.rests_since = find_rest(record, now),
+  return {.rests_since = find_rest(record, 1, now),
+          .works_clearly = find_rest(record, kClearWork, now) == kNever,
           .has_gauges = has_gauges,
           .is_empty = has_gauges && now - counters.empty_at() < kEmptyLastsFor,
           .called_at = std::max(processes.called_at, processes.asked_at)};
@@ -120,11 +125,12 @@ Explanation explain(const WorkRecord& record, const Signs& signs, const Wait& wa
       state == Assessment::State::Hung)
     return {Node};
   if (!wait.is_overtaken) return {Queue};
-  if ((signs.has_gauges && !signs.is_empty) || signs.rests_since == kNever ||
+  if ((signs.has_gauges && !signs.is_empty) || signs.works_clearly ||
       signs.called_at >= wait.since - ProcessSigns::kWaitShowsWithin)
     return {Work};
   if (signs.is_empty && wait.shows_in_counters) return {None, wait.since};
   if (!signs.rests_since) return {Unknown};
+  if (signs.rests_since == kNever) return {Work};
   return {None, std::max(wait.since, *signs.rests_since)};
 }
 

@@ -99,6 +99,17 @@ TEST(LongWait, AQueueOrCountersThatShowARequestExplainIt) {
   EXPECT_EQ(counts.found.dead_part, DeadPart::None);
 }
 
+TEST(LongWait, BesideEmptyCountersTheCpuOfFrequentProbesIsNoWork) {
+  for (const int cpu_ms : {25, 200}) {
+    TwoModels node;
+    node.has_gauge(0);
+    node.asks();
+    const int took =
+        node.until_dropped([&](ProcessSample& one, int) { one.cpu += milliseconds(cpu_ms); });
+    EXPECT_EQ(is_about(took, 120), cpu_ms == 25) << took;
+  }
+}
+
 TEST(LongWait, WithoutTheProcessesOnlyEmptyCountersShowADropAndNotDuringALoad) {
   const auto drops = [](bool has_counters, const std::vector<std::string>& loaded) {
     TwoModels node;
