@@ -65,6 +65,7 @@ HostSigns Node::host_signs() const {
           .clients = running_.size() + waiting_.size(),
           .disk_bytes = static_cast<std::uint64_t>(meters_.disk.at(now)),
           .io_bytes = static_cast<std::uint64_t>(meters_.downloaded.at(now) + logged),
+          .downloaded_bytes = static_cast<std::uint64_t>(meters_.downloaded.at(now)),
           .gpu = gpu_use(),
           .gpu_neighbour = scenario_.host == HostKind::SharedGpu};
 }

@@ -195,7 +195,7 @@ core::Sample Prober::sample_process(const Target& target) {
        .io = has_details ? std::optional(signs.io_bytes) : std::nullopt,
        .core_wait = core_wait,
        .faulted_bytes = node.allocates() ? signs.anonymous_bytes : 0,
-       .loaded_bytes = has_details ? signs.io_bytes - before.io_bytes : 0,
+       .loaded_bytes = has_details ? signs.downloaded_bytes - before.downloaded_bytes : 0,
        .new_clients = has_details ? signs.clients - std::min(signs.clients, before.clients) : 0,
        .anonymous_bytes = signs.anonymous_bytes,
        .gpu = signs.gpu,
