@@ -69,7 +69,10 @@ void OpenRequests::listed(std::span<const RequestLook* const> list,
     Streak* streak = streak_with(request, at);
     if (streak == nullptr) continue;
     ++streak->waiting;
-    streak->since = streak->since + std::max(request.silent_since - streak->until, Duration{0});
+    // A request that is gone may have waited until just before the next list.
+    const Duration unlisted = streak->gone > 0 ? Progress::kLastingFrom : Duration{0};
+    streak->since =
+        streak->since + std::max(request.silent_since - streak->until - unlisted, Duration{0});
     streak->until = at;
   }
   std::erase_if(streaks_, [&](const auto& one) {

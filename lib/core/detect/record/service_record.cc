@@ -79,7 +79,8 @@ void ServiceRecord::take_canary(WorkRecord& node, const Sample& canary) {
   const bool alone = node.balancer.counts_all ? is_unused : node.has_counters(at);
   if (passed) {
     node.probes.canary_passed_at = at;
-    node.balancer.open.served(canary.at, at);
+    // Its latency leaves out the requests that check its result.
+    node.balancer.open.served(canary.at, std::max(at, node.balancer.polled_at));
     takes_posts_ = true;
     if (node.balancer.gets_traffic) ledger_.add(Entry::CanaryPassed, at);
   } else if (fails && !is_slowness(outcome) && outcome != Outcome::Full) {

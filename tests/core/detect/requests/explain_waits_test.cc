@@ -209,7 +209,7 @@ TEST(DeadModel, IsFoundByItsOwnHostIfUsersEnterAtAnother) {
     node.record.elsewhere.follow(one.at);
     if (second % 10 == 0) one.cpu += seconds(1);
   });
-  EXPECT_PRED2(is_about, took, 120);
+  EXPECT_PRED2(is_about, took, 135);
 }
 
 }  // namespace fettle::core::activity_test
