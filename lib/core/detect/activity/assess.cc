@@ -88,8 +88,11 @@ std::optional<AppliedLimit> allowed_rest(const ProcessSigns& node, Duration hang
   const Duration longer = std::min(std::max(kHangsAfterNoProgress, steps), hang_after);
   if (!node.usage().gpu_rests()) {
     const bool is_silent = node.health().fails_since != kNever && node.health().is_silent;
-    if (node.usage().gpu() != GpuUse::Unknown || !is_silent) return std::nullopt;
-    return AppliedLimit{HangLimit::Counters, longer};
+    if (node.usage().gpu() != GpuUse::Unknown) return std::nullopt;
+    if (is_silent) return AppliedLimit{HangLimit::Counters, longer};
+    // No probe fails behind a stuck load, so the observers would never apply `hang_after`.
+    if (may_wait || !node.users_wait_for_processes()) return std::nullopt;
+    return AppliedLimit{HangLimit::Silence, hang_after};
   }
   if (may_wait) return AppliedLimit{HangLimit::Idle, longer};
   // An operator's canary may wait behind a job of the usual length.

@@ -113,6 +113,12 @@ TEST(StuckLoad, AFewPagesOfCodeThatAreReadOnceAreNoWork) {
   EXPECT_EQ(Loading().run(300, milliseconds(1), reads_once), 120);
 }
 
+TEST(StuckLoad, BesideAnUnreadableGpuItTakesHangAfter) {
+  Loading engine;
+  engine.now.gpu = GpuUse::Unknown;
+  EXPECT_NEAR(engine.run(900), 600, 2);
+}
+
 TEST(StuckLoad, AnyWorkOrAnyDoubtExplainsTheWait) {
   const std::map<std::string, Each> signs{
       {"a slow disk", [](auto& one, int) { one.waits_for_disk = true; }},
@@ -121,7 +127,6 @@ TEST(StuckLoad, AnyWorkOrAnyDoubtExplainsTheWait) {
       {"a remote model", [](auto& one, int) { one.asked_at = one.work.waits_since; }},
       {"a client such as ssh", [](auto& one, int) { one.io.reset(); }},
       {"a hidden container", [](auto& one, int) { one.is_whole = false; }},
-      {"an unreadable GPU", [](auto& one, int) { one.gpu = GpuUse::Unknown; }},
       {"a canary that passes", [](auto& one, int) { one.canary_responded = one.at; }}};
   for (const auto& [name, sign] : signs)
     EXPECT_EQ(Loading().run(900, milliseconds(1), sign), 0) << name;
