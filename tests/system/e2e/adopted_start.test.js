@@ -26,8 +26,12 @@ const SITE = {
   nodes: Object.keys(BEFORE),
   service: vllm('5s', '10s'),
   unit: 'Type=notify\nNotifyAccess=all',
-  command: (node) => [`/srv/${node.name}`, process.execPath, '--title=llama-server', ...modelServer(node).slice(1)],
-  files: Object.fromEntries(Object.entries(BEFORE).map(([name, line]) => [`/srv/${name}`, `#!/bin/sh\n${line}\nexec "$@"\n`])),
+  command: (node) => [`/srv/${node.name}`, process.execPath, '--require', '/srv/title.js', ...modelServer(node).slice(1)],
+  files: {
+    ...Object.fromEntries(Object.entries(BEFORE).map(([name, line]) => [`/srv/${name}`, `#!/bin/sh\n${line}\nexec "$@"\n`])),
+    // Fettle knows an engine by the name of its process, which Node.js overwrites after `--title`.
+    '/srv/title.js': "process.title = 'llama-server';\n",
+  },
 };
 
 /** The first canary may precede the first reading of the processes, and the second is reported before the third. */
