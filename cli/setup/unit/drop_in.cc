@@ -2,8 +2,8 @@
 
 #include "base/text.h"
 #include "cli/setup/found.h"
+#include "core/model/drop_in_addresses.h"
 #include "core/repair/unwatched_units.h"
-#include "io/host/port_filter.h"
 
 namespace fettle::cli::setup {
 namespace {
@@ -88,7 +88,7 @@ std::optional<Move> read_move(const std::string& engine, const std::string& list
 }
 
 std::optional<Move> move_of(const UnitFiles& unit) {
-  const auto named = io::addresses_in_drop_in(unit.drop_in.value_or(""));
+  const auto named = core::addresses_in_drop_in(unit.drop_in.value_or(""));
   return named ? read_move(named->engine, named->listen) : std::nullopt;
 }
 

@@ -5,7 +5,6 @@
 #include "cli/setup/listeners.h"
 #include "cli/setup/unit/other_commands.h"
 #include "core/model/ip_range.h"
-#include "io/host/port_filter.h"
 #include "spec/addresses.h"
 
 namespace fettle::cli::setup {
@@ -193,7 +192,7 @@ Result<InPlace> own_addresses(const EngineUnit& unit, const OwnersCommand& comma
   // gateway would not follow an edit of that host. In a cluster, the port filter closes that port.
   const bool stays_closed = reads_variable(command, kHostVariable) ||
                             (moved && !moved->profile.empty()) ||
-                            io::needs_port_filter(move.engine);
+                            !core::is_loopback(move.engine.host);
   if (stays_closed && reads_variable(command, kPortVariable))
     return addresses_by_variables(command, move.listen);
   if (moved && !unit.is_moved && wish.listen->host == "::")

@@ -11,9 +11,9 @@
 #include <format>
 #include <sstream>
 
+#include "core/model/drop_in_addresses.h"
 #include "core/model/ip_range.h"
 #include "core/model/moved_ports.h"
-#include "core/model/unit_text.h"
 #include "io/loop/descriptor.h"
 #include "io/loop/files.h"
 
@@ -41,20 +41,11 @@ bool needs_port_filter(const core::Address& engine) {
   return !core::is_loopback(engine.host) && core::is_moved_port(engine.port);
 }
 
-std::optional<DropInAddresses> addresses_in_drop_in(std::string text) {
-  const core::UnitFiles files{.files = {{.text = std::move(text)}}};
-  const auto words =
-      core::unit_words(core::start_line_of(files).value_or(core::StartLine{}).command);
-  const auto name = std::ranges::find(words, "%n");
-  if (words.end() - name < 3) return std::nullopt;
-  return DropInAddresses{name[1], name[2]};
-}
-
 std::set<std::uint16_t> read_filtered_ports(const std::string& units) {
   std::set<std::uint16_t> ports;
   for (const std::string& folder : glob(units + "/*.service.d")) {
     auto text = read_file(folder + "/zz-fettle.conf", port_filter::kFileBytesMax);
-    const auto named = addresses_in_drop_in(std::move(text).value_or(""));
+    const auto named = core::addresses_in_drop_in(std::move(text).value_or(""));
     const auto engine = named ? core::parse_address(named->engine) : std::nullopt;
     if (engine && needs_port_filter(*engine)) ports.insert(engine->port);
   }

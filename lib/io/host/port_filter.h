@@ -27,14 +27,6 @@ using MemberIps = std::map<std::string, std::set<std::string>>;
 /// True if Fettle has chosen this port, and the engine listens there beyond loopback.
 bool needs_port_filter(const core::Address& engine);
 
-/// The two words after the unit's name in the command of a drop-in (cli/setup/unit/drop_in.h).
-struct DropInAddresses {
-  std::string engine;
-  std::string listen;
-};
-/// Absent: the text has no such command. Pure.
-std::optional<DropInAddresses> addresses_in_drop_in(std::string text);
-
 /// The ports that need the filter, by Fettle's drop-ins below this folder. It blocks.
 std::set<std::uint16_t> read_filtered_ports(const std::string& units = "/etc/systemd/system");
 
