@@ -127,11 +127,11 @@ void add_disk_bytes(pid_t pid, GroupUsage& usage) {
   }
 }
 
-void add_thread_states(pid_t pid, GroupUsage::Details& details) {
+void add_thread_states(pid_t pid, GroupUsage::Details& details, std::set<std::string>& runnable) {
   for (const std::string& file : paths_in(proc_folder(pid) + "/task", "/stat", DT_DIR)) {
     const auto thread = read_stat(AT_FDCWD, file);
     if (thread && thread->state == 'D') details.waits_for_disk = true;
-    if (thread && thread->state == 'R') details.runnable = true;
+    if (thread && thread->state == 'R') runnable.insert(file);
   }
 }
 
@@ -357,7 +357,10 @@ GroupUsage ProcessGroup::read(bool with_details) const {
   usage.is_whole = found.complete && !usage.hidden_container;
   if (with_details && usage.is_whole) {
     usage.details = GroupUsage::Details{.devices = previous_->devices.read(living, Loop::now())};
-    for (const pid_t pid : living) add_thread_states(pid, *usage.details);
+    const std::set<std::string> before = std::exchange(previous_->runnable, {});
+    for (const pid_t pid : living) add_thread_states(pid, *usage.details, previous_->runnable);
+    usage.details->runnable = std::ranges::any_of(
+        previous_->runnable, [&](const std::string& thread) { return before.contains(thread); });
   }
   usage.at = Loop::now();
   if (!usage.hidden_container) usage.contention = read_contention(usage);

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,7 +57,9 @@ struct GroupUsage {
   /// What a close reading adds, from each thread and each open file.
   struct Details {
     bool waits_for_disk = false;  // a thread is in state D
-    bool runnable = false;        // one is in state R: it runs, or waits for a core
+    /// One is in state R, as it was at the previous reading: it runs, or waits for a core. Of many
+    /// threads that only wake up, some other one often is.
+    bool runnable = false;
     OpenDevices devices;
   };
 
@@ -133,6 +136,7 @@ class ProcessGroup {
 
   /// What read() keeps of its previous reading. Copies share it, so only one thread may read them.
   struct Previous {
+    std::set<std::string> runnable;  // the threads, by their files
     CoreWait threads;
     core::Duration cpu{0};
     std::size_t count = 0;                  // of threads

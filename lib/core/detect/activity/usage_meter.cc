@@ -95,15 +95,14 @@ void UsageMeter::follow_cpu(const ProcessSample& sample, bool follows, bool is_h
   }
 }
 
-/// A server that runs some code for the first time, as when a client leaves, reads a few pages.
+/// A server that runs some code for the first time, as when a client leaves, reads some MiB.
 /// Work reads more, or again and again. Behind a closed port, each read counts.
 bool UsageMeter::works_with_disk(const ProcessSample& sample) {
-  constexpr std::size_t kSamplesOfWork = 3;
   if (!sample.waits_for_disk && sample.disk_reads == last_.disk_reads) return false;
   std::erase_if(read_at_, [&](Time at) { return sample.at - at > kIdleFor; });
   read_at_.push_back(sample.at);
-  return !sample.port_open || read_at_.size() >= kSamplesOfWork ||
-         excess_over(sample.disk_reads, last_.disk_reads) >= kSignBytes;
+  return !sample.port_open || sample.at - read_at_.front() >= kSampleLag ||
+         excess_over(sample.disk_reads, last_.disk_reads) >= kBurstBytes;
 }
 
 /// A hung engine still takes requests, and llama.cpp needs 20 ms to apply its template to each. A

@@ -108,7 +108,7 @@ TEST(StuckLoad, UsersMayGiveUpAndTryAgain) {
 
 TEST(StuckLoad, AFewPagesOfCodeThatAreReadOnceAreNoWork) {
   const auto reads_once = [](auto& one, int second) {
-    if (second == 100) one.disk_reads += kMiB / 4;
+    if (second == 100 || second == 101) one.disk_reads += 3 * kMiB / 4;
   };
   EXPECT_EQ(Loading().run(300, milliseconds(1), reads_once), 120);
 }
