@@ -55,8 +55,9 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const 
   if (node.fault() == Fault::HungStart) {
     // A GPU that cannot be read may be working, so such a start keeps its `start_period`.
     const bool is_read = play_.scenario.host != HostKind::UnreadableLoad;
-    return Limit{"a hung start",
-                 is_read ? seconds(60) + kRestartsWithin : minutes(18) + kReactsWithin};
+    // A worker's host reports only that it has worked within the last 20 s.
+    const Instant slack = is_read && node.worker() == nullptr ? kRestartsWithin : kReactsWithin;
+    return Limit{"a hung start", (is_read ? seconds(60) : minutes(18)) + slack};
   }
   if (node.fault() == Fault::SpinningStart) return limit_of_spinning_start();
   if (node.stands() && node.has_work()) return limit_of_hang(node);

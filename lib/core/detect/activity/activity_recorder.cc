@@ -87,8 +87,14 @@ ActivityNeeds ActivityRecorder::needs_of_wait() {
                      last().work_reported || life().work.since() < now;
   const bool part_waits = record_->balancer.open.has_waiting_part(now) ||
                           record_->elsewhere.part_waits_since() != kNever;
+  // A stall counts from the first reading that shows it. A local request that pauses calls for that
+  // reading at once, but this host does not see those of another gateway pause.
+  const CounterRecord& counters = node_.counters();
+  const bool may_miss_stall = record_->elsewhere.are_used() && counters.newest().requests() > 0 &&
+                              !node_.counters_stand() && counters.steps.is_fresh(now) &&
+                              now - counters.probed_at() >= std::chrono::milliseconds(1500);
   return {.canary = life().work.take_canary_request(),
-          .counters = is_due,
+          .counters = is_due || may_miss_stall,
           .details = waits || part_waits || life().work.is_suspect() ||
                      assessment().hangs_by(Assessment::Evidence::Rest)};
 }
