@@ -129,7 +129,7 @@ TEST_F(AtTheGateway, StreamsThatStillWaitCountIfTheirOwnNodeOvertakesThem) {
       three_wait_since(began, TokensDue::FromStart);
     };
     const int took = until_warnings_change(three_wait);
-    EXPECT_TRUE(is_overtaken ? within(took, 61, 68) : within(took, 0, 0));
+    EXPECT_TRUE(is_overtaken ? within(took, 60, 66) : within(took, 0, 0));
     running.clear();
     until_change(seconds(5));
   }
