@@ -105,7 +105,7 @@ struct HangSettings {
   bool judges_work = false;        // ServiceSpec::judges_work
   bool hang_after_is_set = false;  // by the operator
   /// Nothing: the cluster is below kGateAssessment, and judges starts itself.
-  std::optional<StartLimits> start{};
+  std::optional<StartLimits> start;
 };
 
 template <typename Archive>

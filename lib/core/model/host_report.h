@@ -93,7 +93,7 @@ struct StartReport {
   Duration spun{0};
   StartRecipe recipe{};
   Duration loaded{0};  // once it has served: for how much of its start it was seen to load
-  std::optional<StartStall> stall{};
+  std::optional<StartStall> stall;
   friend bool operator==(const StartReport&, const StartReport&) = default;
 };
 template <typename Archive>

@@ -48,8 +48,8 @@ struct NodeStart {
   bool is_uneven = false;
 
   Duration good_loaded{0};  // StartReport::loaded of the newest process that has served
-  std::map<std::string, std::uint64_t> good_boots{};  // `boots` while that served
-  StartLimits limits{};                               // as of the node's newest verdict
+  std::map<std::string, std::uint64_t> good_boots;  // `boots` while that served
+  StartLimits limits{};                             // as of the node's newest verdict
 };
 constexpr NodeStart::Phase enum_last(NodeStart::Phase /*any*/) { return NodeStart::Phase::Loading; }
 
