@@ -143,8 +143,9 @@ RepairTimes::Limit RepairTimes::limit_of_spin(const Node& node) const {
   const bool starves_worker = node.only_relays() && !scenario.parts->worker_fails;
   if (scenario.spins_without_gpu || (starves_worker && scenario.has_gpu()))
     return {"a spin beside an idle GPU", kLongLimit + kRestartsWithin};
-  const bool is_unclear = scenario.hides_gpu_owner() || scenario.host == HostKind::UnreadableLoad ||
-                          scenario.host == HostKind::SharedGpu;
+  if (scenario.host == HostKind::UnreadableLoad)
+    return {"a hang beside an unreadable GPU", kLongLimit + kRestartsWithin};
+  const bool is_unclear = scenario.hides_gpu_owner() || scenario.host == HostKind::SharedGpu;
   return {"a hang in a response", (is_unclear ? seconds(100) : kSpinLimit) + kRestartsWithin};
 }
 

@@ -128,7 +128,8 @@ Limit limit_of_rest(const WorkRecord& record, std::optional<AppliedLimit> allowe
     const Duration for_load = std::min(kHangsAfterNoProgress, record.settings.hangs.hang_after);
     allowed->length = std::max(allowed->length, for_load);
     rests_since = std::max(rests_since, life.remote_data_at);
-    waits_since = life.wait.since;
+    // Another host reports its users' wait only after a while, but with its beginning.
+    waits_since = std::min(life.wait.since, node.last().work.waits_since);
   }
   if (waits_since == kNever) return {Evidence::Rest, allowed};
   const bool is_short = allowed->length <= UsageMeter::kIdleFor;
