@@ -241,8 +241,9 @@ void ModelChooser::load_at_router(const ModelList& list) {
     return client_.give_up(core::Obstacle::NoModel,
                            "no model is loaded, and none is known to load: set `model: {id}`");
   }
-  last_ = model->id;
-  offer({.model = last_, .server = server_, .serves = model->serves, .loads = true});
+  // A load that never ends may be the fault. The canary must not begin it again after the restart.
+  if (model->state != ListedModel::State::Loading) last_ = model->id;
+  offer({.model = model->id, .server = server_, .serves = model->serves, .loads = true});
 }
 
 void ModelChooser::at_ollama(ModelList list) {

@@ -77,6 +77,22 @@ TEST_F(CanaryLoading, ARouterWithNothingLoadedLoadsItsLastModelOnlyToProveItself
   EXPECT_EQ(router.take_questions().front(), kChatStreamRoute);
 }
 
+TEST_F(CanaryLoading, ALoadThatNeverEndedIsNotBegunAgainAfterTheRestart) {
+  Node& router = node("llamacpp", "router");
+  EXPECT_TRUE(ends(router, Outcome::Pass));
+  hints_.must_prove = true;
+  router.on(kChatRoute, chat_response("7 4 1"));
+  const auto asked_while = [&](const std::string& other) {
+    const std::string status = R"(","owned_by":"llamacpp","status":{"value":")";
+    router.on("GET /v1/models", {200, R"({"data":[{"id":"tiny)" + status + R"(unloaded"}},)" +
+                                          R"({"id":"other)" + status + other + R"("}}]})"});
+    EXPECT_TRUE(ends(router, Outcome::Pass));
+    return router.last_body()["model"].get<std::string>();
+  };
+  EXPECT_EQ(asked_while("loading"), "other");
+  EXPECT_EQ(asked_while("unloaded"), "tiny");
+}
+
 TEST_F(CanaryLoading, AModelThatWasEvictedJustNowIsNoFailure) {
   Node& router = node("llamacpp", "router");
   router.on(kChatRoute, {400, R"({"error":{"code":400,"message":"model is not loaded"}})"});
