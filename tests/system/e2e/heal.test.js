@@ -74,7 +74,7 @@ test('what can be mended is restarted once, and nobody is woken', { timeout: 600
         assert.match(incident.evidence.python, /^dump --nonblocking --pid \d+: wait/);
         const run = await runOf(host, incident, 'builtin-restart');
         const said = run.steps.find((step) => step.action === 'unit.restart').reason;
-        assert.match(said, /it had to be killed after 1 s/);
+        assert.match(said, /it had to be killed after 5 s/);
       });
 
       await t.test('one that a person stopped stays stopped', async () => {
