@@ -194,7 +194,7 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
     await gateway.untilProofEnds();
     assert.deepStrictEqual(all('suspicions'), []);
     change(site, {});
-    const calm = { service: 'chat', hanging: [], dead: [], slow: [], failing: [], full: [], batching: ['a', 'b'], recovering: true,
+    const calm = { service: 'chat', hanging: [], dead: [], dropped: [], slow: [], failing: [], full: [], batching: ['a', 'b'], recovering: true,
       repair_takes_us: 0, loaded: {}, avoided: [], spare: [], starting: [], preparing: [], stopped: false };
     await eventually(() => assert.deepStrictEqual(all('suspicions').slice(-2), [calm, calm]));
   });
