@@ -243,7 +243,7 @@ const ECHOING_ENGINE = `require('node:http').createServer(async (request, respon
   console.log(\`INFO prompt: \${text}\\nERROR the step failed\\nTraceback (most recent call last):\\n  File "a.py", line 1, in f\`);
   console.log(\`ShardError: cannot split \${JSON.stringify(text)}\\nerror: \${text.split('\\n')[0]}\`);
   response.writeHead(500).end(JSON.stringify({ error: { message: \`cannot split \${text}\` } }));
-  setTimeout(() => process.exit(1), 20);
+  setTimeout(() => process.exit(1), 500);
 }).listen(process.argv[1], '127.0.0.1')`;
 
 story("a user's text that the log and the errors repeat reaches no receiver, and is no cause", async (user) => {
