@@ -46,7 +46,7 @@ bool UserRequests::doubted(const std::string& node, Time at) {
 
 bool UserRequests::needs_requests(Time now) const {
   const bool pauses = judge_.any_node([now](const JudgedNode& node) {
-    return node.found().running > 0 && now - node.found().served_at >= SilenceTest::kDoubtAfter;
+    return node.found().running > 0 && now - node.found().served_at >= kPausesFrom;
   });
   const Duration gap =
       kListingPerRequest * std::int64_t(std::min(running_, list_size_)) / (pauses ? 10 : 1);

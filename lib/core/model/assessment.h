@@ -35,6 +35,16 @@ struct Assessment {
     bool rank_frozen = false;  // the same of one rank, while another one has moved
   };
 
+  /// What the requests of this host's load balancer show (detect/activity/assess_requests.h).
+  struct Requests {
+    bool overdue = false;       // work is overdue now, if only at one model or rank
+    std::optional<Time> stall;  // they stall, and the node's newest work was then
+    bool given_up = false;      // nothing completes, and their clients give up
+    // These limits are over, at a node that the cluster takes for slow or silent.
+    bool no_client_is_over = false;
+    bool silence_is_over = false;
+  };
+
   State state = State::Idle;           // Hung only if the node's own host has confirmed that
   Evidence evidence = Evidence::None;  // that the deadline, a stall or a hang rests on
   /// Work has waited without progress since then. kNever: no work is known to wait.
@@ -42,8 +52,7 @@ struct Assessment {
   /// When the wait is a hang, if the node goes on as it does now. kNever: this host has no limit.
   Time deadline = kNever;
   Counters counters;
-  /// The requests of this host's load balancer stall, and the node's newest work was then.
-  std::optional<Time> requests_stall;
+  Requests requests;
   /// Work waits, and a health path times out that usually responds at once beside work.
   bool is_blocked = false;
   /// What the processes do, with the signs and the limit. Empty for a node on another host.

@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "core/detect/activity/assess_requests.h"
 #include "core/detect/activity/process_signs.h"
 
 namespace fettle::core {
@@ -41,17 +42,6 @@ Assessment::Counters assess_counters(const WorkRecord& record) {
   return {.stall = stall,
           .frozen = has_limit && counters.are_still_for(longest),
           .rank_frozen = has_limit && counters.has_rank_still_for(longest)};
-}
-
-/// Assessment::requests_stall. It lasts until the node shows work, or no request waits any more.
-/// One that its client gave up, or that a peer overtook, still counts as waiting.
-std::optional<Time> assess_requests(const WorkRecord& record) {
-  const Progress& requests = record.balancer.progress;
-  const Time worked_at = requests.newest().work;
-  const bool waits = requests.waits().requests + requests.unanswered().abandoned > 0;
-  const bool lasts = waits && record.assessment.requests_stall == worked_at;
-  const bool stalls = lasts || record.balancer.overdue_after == worked_at;
-  return stalls ? std::optional(worked_at) : std::nullopt;
 }
 
 bool progresses(const ProcessSigns& node) {
@@ -333,8 +323,8 @@ Assessment assess(const WorkRecord& record) {
   if (record.counters.is_asleep()) found.state = Asleep;
   found.report.state = found.state;
   // This may last only a second, so the cluster hears of it by ServerView::convicted instead.
-  found.requests_stall = assessing::assess_requests(record);
-  if (found.requests_stall && (found.state == Idle || found.state == Working)) {
+  found.requests = assess_requests(record);
+  if (found.requests.stall && (found.state == Idle || found.state == Working)) {
     found.state = Stalled;
     found.evidence = Assessment::Evidence::Requests;
   }

@@ -3,7 +3,8 @@
 //
 // Only the node's own host sees the processes, and so only that host confirms a hang. Any other
 // knows what the counters show, and what the own host has reported. Where the own host has no
-// deadline, the cluster goes by the observers' votes and by users' requests (health/hangs.h).
+// deadline, the cluster goes by the observers' votes and by what the hosts of its load balancers
+// find in users' requests (assess_requests.h, health/hangs.h).
 //
 // The first of these that applies is the activity of the processes:
 //

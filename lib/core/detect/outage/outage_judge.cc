@@ -76,7 +76,7 @@ bool fails_waiting_requests(const WorkRecord& node, bool at_gateway, Time now) {
   constexpr Duration kPromptExcusesFor = std::chrono::seconds(75);
   const Assessment& found = node.assessment;
   const Duration silence = now - silent_since(node);
-  return found.state == Assessment::State::Hung || found.requests_stall || found.is_blocked ||
+  return found.state == Assessment::State::Hung || found.requests.stall || found.is_blocked ||
          (found.counters.stall && (!at_gateway || silence >= kPromptExcusesFor)) ||
          silence >= node.balancer.hang_after;
 }

@@ -28,6 +28,7 @@
 #include "core/detect/record/process_record.h"
 #include "core/detect/record/progress.h"
 #include "core/detect/record/request_ledger.h"
+#include "core/detect/record/request_pauses.h"
 #include "core/detect/record/request_table.h"
 #include "core/detect/record/served_work.h"
 #include "core/model/assessment.h"
@@ -53,6 +54,7 @@ struct BalancerRecord {
 
   Progress progress;  // those that run
   OpenRequests open;  // the same, one by one
+  RequestPauses pauses;
   RequestTable table;
   ServedWork served;
   LossCount losses;
@@ -76,8 +78,6 @@ struct BalancerRecord {
   std::int64_t running = 0;  // zero after a poll that failed
   Time used_at;              // by a user, or else first polled
   Time responded_at;         // also to a GET, if the service gets nothing else
-  /// A token or a step is overdue (requests/silence.h), and the node's newest work was then.
-  std::optional<Time> overdue_after;
 };
 
 struct WorkRecord {

@@ -174,7 +174,7 @@ bool JudgedNode::probed(const Sample& sample, Outcome counted, const BalancerSet
     canaries_.skipped(sample);
     return false;
   }
-  silence_.probed(sample, counted, progress());
+  silence_.probed(sample, counted, requests());
   // What a node's host reports is no request, and comes as a verdict.
   if (sample.from == From::Host) return false;
   const bool newly_fails = failure_onset(*record_).at == at;
@@ -214,6 +214,7 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
     tested_at_ = now;
   }
   found_.canary = canaries_.worst(now);
+  note_pauses(setting, now);
   found_.silence = silence_.find(*record_, of_peers(&JudgedNode::silence_), responses, setting,
                                  found_.has_canary(), returned_at_, now);
   found_.slowness =
@@ -250,7 +251,7 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   follow_standstill(now);
   if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
     progress().excuse();
-    requests().overdue_after.reset();
+    requests().pauses.measured.reset();
     record_->assessment = assess(*record_);
     silence_.update(*record_, now);
     found_.silence = {};
@@ -258,7 +259,7 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
   if (found_.in_traffic || breaker_.state() == CircuitBreaker::State::Failed)
     call_probes(calls, now);
   if (const auto gap = calls.find({name_, kProgress}); gap != calls.end())
-    silence_.expect_counters(now + gap->second);
+    silence_.expect_counters(requests().pauses, now + gap->second);
 }
 
 void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) const {
@@ -283,23 +284,27 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
 /// requests than one client's retries.
 bool JudgedNode::all_time_out(Time now) const {
   constexpr std::uint64_t kRequestsMin = 5;
-  const Duration least = found_.setting.given_up_after;
-  if (least == Duration{0} || may_run_ || !progress().clients_gave_up(now)) return false;
-  // Until the most patient client left, all may have waited behind its one long response.
-  const Duration after = std::max(least, 2 * progress().unanswered().longest);
-  const bool enough = peers_.empty() ? progress().unanswered().abandoned >= kRequestsMin
-                                     : breaker_.failed_trial() && found_.stands_alone(now);
-  return enough && stands_since_ <= now - after;
+  if (may_run_ || !record_->assessment.requests.given_up) return false;
+  return peers_.empty() ? progress().unanswered().abandoned >= kRequestsMin
+                        : breaker_.failed_trial() && found_.stands_alone(now);
+}
+
+void JudgedNode::note_pauses(const BalancerSetting& setting, Time now) const {
+  RequestPauses& pauses = requests().pauses;
+  pauses.is_singled_out = !peers_.empty() || breaker_.is_open();
+  pauses.given_up_after = progress().clients_gave_up(now) ? setting.given_up_after : Duration{0};
+  pauses.missed_at = setting.missed_at;
 }
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.
-void JudgedNode::follow_standstill(Time now) {
+void JudgedNode::follow_standstill(Time now) const {
+  Time& stands_since = requests().pauses.stands_since;
   const bool unused = !breaker_.is_open() && progress().running() == 0 &&
                       now - std::max(breaker_.since(), table().newest_end()) >= kQuietAfter;
-  if (unused || progress().newest().work > stands_since_) stands_since_ = kNever;
+  if (unused || progress().newest().work > stands_since) stands_since = kNever;
   const bool alone = peers_.empty() && found_.silence.level >= TestFinding::Suspect;
-  if ((alone || breaker_.cause() == DivertCause::Waiting) && stands_since_ == kNever)
-    stands_since_ = now - in_duration(found_.silence.in_all);
+  if ((alone || breaker_.cause() == DivertCause::Waiting) && stands_since == kNever)
+    stands_since = now - in_duration(found_.silence.in_all);
 }
 
 /// A doubt is cheap to check: errors by a canary, and silence by the engine's counters.
@@ -339,18 +344,13 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
   view.evidence =
       evidence_at(*record_, silence_, of_peers(&JudgedNode::silence_), found_.peers_served_at, now);
   view.queue_moves = view.evidence == Evidence::Answers && queue_moves_at(*record_);
-  pending_.describe(
-      *record_,
-      {.at = now,
-       .runs = runs,
-       .uncounted = may_run_,
-       .served_at = progress().newest().served,
-       .stands_since = peers_.empty() && !breaker_.is_open() ? kNever : stands_since_,
-       .given_up_after = progress().clients_gave_up(now) ? setting.given_up_after : Duration{0},
-       .setting = setting,
-       .has_peers = !peers_.empty(),
-       .without_work = in_duration(found_.silence.in_all)},
-      view);
+  note_pauses(setting, now);
+  pending_.describe({.at = now,
+                     .runs = runs,
+                     .uncounted = may_run_,
+                     .has_peers = !peers_.empty(),
+                     .drain_timeout = setting.drain_timeout},
+                    view);
   // Where clients stick, a server may hold their conversations, which a pause is not worth.
   const bool is_pause =
       breaker_.cause() == DivertCause::Waiting || breaker_.cause() == DivertCause::Slow;

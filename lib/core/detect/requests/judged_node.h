@@ -80,7 +80,8 @@ class JudgedNode {
   void find(const BalancerSetting& setting, Time now);
   [[nodiscard]] bool all_time_out(Time now) const;
   [[nodiscard]] UserActivity activity() const;
-  void follow_standstill(Time now);
+  void note_pauses(const BalancerSetting& setting, Time now) const;
+  void follow_standstill(Time now) const;
   void call_probes(ProbeCalls& calls, Time now) const;
   bool time(const Timing& timing, const BalancerSetting& setting);
   void time_canary(const Sample& canary, const BalancerSetting& setting);
@@ -99,7 +100,7 @@ class JudgedNode {
   NodeFindings found_;
   CircuitBreaker breaker_;
   std::optional<Measurement> measurement_;  // when the breaker got its cause or conviction
-  PendingRequests pending_;
+  PendingRequests pending_{*record_};
   SharedWork shared_;  // the newest report
 
   bool backup_ = false;
@@ -111,9 +112,8 @@ class JudgedNode {
   Time full_at_;         // it last had no room
   bool queued_ = false;  // at the newest reading of its gauges
   Time queue_until_;
-  Time result_at_;              // a request for inference was last served or failed
-  Time tested_at_;              // for errors
-  Time stands_since_ = kNever;  // its requests were found to stand still, with no progress since
+  Time result_at_;  // a request for inference was last served or failed
+  Time tested_at_;  // for errors
 };
 
 }  // namespace fettle::core

@@ -3,11 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/detect/activity/assess.h"
+#include "core/detect/activity/assess_requests.h"
+
 namespace fettle::core {
 
 void PendingRequests::judged(std::optional<Outcome> cause, Time at) {
   const bool goes_on = cause_ == Outcome::NoProgress && cause == Outcome::Timeout;
-  if (std::exchange(cause_, cause) != cause && !goes_on) cause_since_ = at;
+  if (std::exchange(cause_, cause) == cause || goes_on) return;
+  pauses().doubted_since = cause && is_slowness(*cause) ? at : kNever;
+}
+
+void PendingRequests::restarted(Time at) {
+  pauses().ran_at = pauses().awaited_at = at;
+  if (pauses().doubted_since != kNever) pauses().doubted_since = at;
 }
 
 void PendingRequests::follow_drain(const CounterRecord& counters, ServerAdmin admin, Time at) {
@@ -22,51 +31,44 @@ void PendingRequests::follow_drain(const CounterRecord& counters, ServerAdmin ad
 }
 
 /// Its verdict does not rest on probes that waited behind a user's request.
-bool PendingRequests::is_confirmed(const ProbeRecord& probes, const Poll& poll) const {
-  if (!is_slowness(*cause_) || !ran_) return true;
-  if (probes.probed_at == Time{} || poll.at - probes.probed_at >= ProbeRecord::kGoneAfter)
-    return poll.at - *ran_ >= kOthersAskWithin;
-  const bool served = poll.served_at >= *ran_;
-  return probes.failed_at(*cause_) > (served ? *ran_ : *ran_ + kDropsWorkWithin);
+bool PendingRequests::is_confirmed(Time at) const {
+  const ProbeRecord& probes = record_->probes;
+  const std::optional<Time> ran_at = pauses().ran_at;
+  if (!is_slowness(*cause_) || !ran_at) return true;
+  if (probes.probed_at == Time{} || at - probes.probed_at >= ProbeRecord::kGoneAfter)
+    return at - *ran_at >= kOthersAskWithin;
+  const bool served = record_->balancer.progress.newest().served >= *ran_at;
+  return probes.failed_at(*cause_) > (served ? *ran_at : *ran_at + kDropsWorkWithin);
 }
 
-Pending PendingRequests::pending(const ProbeRecord& probes, const Poll& poll, bool may_run) const {
-  const Time at = poll.at, missed_at = poll.setting.missed_at;
-  const auto lately = [at](Time when) { return when != Time{} && at - when < kUnseenFor; };
-  // Since its most patient client left, the node has had the time to drop that work. A probe that
-  // times out there has had its full timeout after that.
-  const Time asked = probes.failed_at(Outcome::Timeout).value_or(at);
-  const bool had_time = asked > awaited_ + kDropsWorkWithin;
-  const bool waits = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
-  const bool all_gave_up =
-      waits && poll.given_up_after > Duration{0} && !may_run && !lately(missed_at);
-  if (all_gave_up && poll.stands_since <= at - poll.given_up_after && had_time)
-    return Pending::Hung;
-  if (!poll.runs && !may_run && is_confirmed(probes, poll)) return Pending::None;
-  if (lately(missed_at) && !lately(poll.served_at)) return Pending::Unknown;
-  const Time fails_since = std::max(cause_since_, probes.responded_again_at);
-  const Time silent_since = std::min({fails_since, poll.stands_since, at - poll.without_work});
-  const Time still = std::max({silent_since, poll.served_at, missed_at});
-  const Time until = had_time ? at : ran_.value_or(at);
-  const bool hung = is_slowness(*cause_) && until - still >= poll.setting.hang_after;
-  return hung ? Pending::Hung : Pending::Running;
+Pending PendingRequests::pending(const Poll& poll, bool may_run) const {
+  const auto lately = [&](Time when) { return when != Time{} && poll.at - when < kUnseenFor; };
+  const bool is_missed = lately(pauses().missed_at);
+  const Assessment::Requests& found = record_->assessment.requests;
+  const bool is_silent = cause_ == Outcome::Timeout || cause_ == Outcome::NoProgress;
+  if (found.no_client_is_over && is_silent && !may_run && !is_missed) return Pending::Hung;
+  if (!poll.runs && !may_run && is_confirmed(poll.at)) return Pending::None;
+  if (is_missed && !lately(record_->balancer.progress.newest().served)) return Pending::Unknown;
+  return found.silence_is_over ? Pending::Hung : Pending::Running;
 }
 
-void PendingRequests::describe(const WorkRecord& record, const Poll& poll, ServerView& view) {
+void PendingRequests::describe(const Poll& poll, ServerView& view) {
   const Time at = poll.at;
-  follow_drain(record.counters, view.admin, at);
+  follow_drain(record_->counters, view.admin, at);
   const bool may_run = poll.uncounted && !(drain_ && drain_->empty);
-  const Duration timeout = poll.setting.drain_timeout;
-  const Duration drains_for = timeout - std::min(kBeforeTimeout, timeout / 2);
+  const Duration drains_for = poll.drain_timeout - std::min(kBeforeTimeout, poll.drain_timeout / 2);
   const bool overdue = drain_ && at - drain_->since >= drains_for && at >= drain_->busy_until;
   view.idle = view.admin != ServerAdmin::Ready && !poll.runs && (!may_run || overdue);
 
   const bool runs = poll.runs || may_run;
-  if (runs) ran_ = at;
+  if (runs) pauses().ran_at = at;
   // A node with peers can leave traffic. Once it is free, its probe shows whether it hangs.
-  const bool empties = poll.has_peers && record.probes.failed_at(Outcome::Timeout).has_value();
-  if (runs && (poll.given_up_after == Duration{0} || (empties && !hung_))) awaited_ = at;
-  view.pending = cause_ ? pending(record.probes, poll, may_run) : Pending::Unknown;
+  const bool empties = poll.has_peers && record_->probes.failed_at(Outcome::Timeout).has_value();
+  if (runs && (pauses().given_up_after == Duration{0} || (empties && !hung_)))
+    pauses().awaited_at = at;
+  pauses().polled_at = at;
+  if (cause_) record_->assessment = assess(*record_);
+  view.pending = cause_ ? pending(poll, may_run) : Pending::Unknown;
   hung_ = view.pending == Pending::Hung;
 }
 

@@ -15,7 +15,7 @@ bool works_silently(const Progress& progress, const SilenceTest& silence, Time n
   const Time worked = progress.newest().engine;
   if (worked == Time{} || (waits.begun && waits.streams > 0)) return false;
   return seconds_in(now - worked) <
-         std::max(SilenceTest::kPatienceSeconds, 2 * silence.in_work().longest.at(now));
+         std::max(kAnyWaitSeconds, 2 * silence.in_work().longest.at(now));
 }
 
 }  // namespace
@@ -51,9 +51,8 @@ Evidence evidence_at(const WorkRecord& node, const SilenceTest& silence,
   const SilenceTest::Pause& pause = silence.for_users();
   const double usual = std::max(pause.longest.at(now), peers_serve ? theirs.value_or(0) : 0);
   constexpr double kPauses = 5;
-  const double patience =
-      pause.explained +
-      std::clamp(kPauses * usual, SilenceTest::kPatienceSeconds, seconds_in(kHangsAfterNoProgress));
+  const double patience = pause.explained + std::clamp(kPauses * usual, kAnyWaitSeconds,
+                                                       seconds_in(kHangsAfterNoProgress));
   const Progress::Newest& newest = progress.newest();
   const Duration ago = newest.served == Time{} ? Duration::max() : now - newest.served;
   // Requests that a trial has excused make no pause, but the node is still busy with them.

@@ -7,14 +7,13 @@
 // twice that. `./dev sim --profile traffic` measures how often a healthy node reaches it.
 //
 // Silence only diverts, for a healthy engine is often silent. All else needs a stall, which the
-// node's assessment decides. For that, the test enters in the record when work is overdue: none
-// comes where it is due, for longer than a step or a prompt takes.
+// node's assessment decides from the pauses that this test enters in the record.
 #pragma once
 
 #include <algorithm>
 #include <cmath>
 
-#include "core/detect/record/work_record.h"
+#include "core/detect/activity/assess_requests.h"
 #include "core/detect/requests/finding.h"
 
 namespace fettle::core {
@@ -23,7 +22,7 @@ struct SilenceFinding : TestFinding {
   std::uint64_t requests = 0;  // that stand still or were given up; a canary that timed out is one
   double seconds = 0, in_all = 0;  // of this pause; of all waiting since the last work
   bool overdue = false;            // work is overdue now, if only at one model or rank
-  bool stalled = false;            // Assessment::requests_stall
+  bool stalled = false;            // Assessment::Requests::stall
   double usual = 0, limit = 0;     // seconds of a pause
 };
 
@@ -31,9 +30,6 @@ class SilenceTest {
  public:
   /// After N responses the usual pause is at least this, divided by N: little is known at first.
   static constexpr Duration kUnknownPause = std::chrono::seconds(15);
-  static constexpr Duration kDoubtAfter = std::chrono::seconds(1);
-  /// Load, or work that this load balancer does not see, may keep any request waiting for so long.
-  static constexpr double kPatienceSeconds = 5;
   /// Proof takes this long, and twice the limit.
   static constexpr Duration kProofAfter = std::chrono::seconds(20);
 
@@ -47,16 +43,16 @@ class SilenceTest {
   };
 
   /// To be called whenever `record` shows what waits, and for all nodes before find().
-  void update(const WorkRecord& record, Time now);
+  void update(WorkRecord& record, Time now);
   /// Any probe of this host.
-  void probed(const Sample& sample, Outcome counted, const Progress& node);
+  void probed(const Sample& sample, Outcome counted, BalancerRecord& requests);
   /// A reading of the engine's counters was called for, and will have begun by then.
-  void expect_counters(Time by) {
-    counters_due_ = readable_ ? std::min(counters_due_, by) : kNever;
+  void expect_counters(RequestPauses& pauses, Time by) const {
+    pauses.counters_due = readable_ ? std::min(pauses.counters_due, by) : kNever;
   }
   /// `responses`: of the node and its peers so far. `canary`: one will give the engine work.
   /// `returned_at`: when the node last came back into traffic. It updates the record's
-  /// `overdue_after`, and with that its assessment.
+  /// pauses, and with that its assessment.
   SilenceFinding find(WorkRecord& record, const Peers<SilenceTest>& peers, double responses,
                       const BalancerSetting& setting, bool canary, Time returned_at, Time now);
   /// The pause in any sign of work.
@@ -65,22 +61,15 @@ class SilenceTest {
   [[nodiscard]] const Pause& for_users() const { return users_; }
 
  private:
-  void count_wait(double seconds, Time until);
-  [[nodiscard]] bool is_overdue(const WorkRecord& record, double step, bool sized, bool canary,
-                                Time now) const;
+  void count_wait(RequestPauses& pauses, double seconds, Time until);
 
   Pause work_;  // the node's clock, which any work sets back
   Pause users_, streams_;
-  /// The seconds since the last work in which a request or a canary waited. Unlike `work_`, it
-  /// outlasts Progress::excuse().
-  double in_all_ = 0;
   Time counted_until_, updated_;
   /// The present pause has reached this limit. It is learned as no longer, or one hang would make
   /// the node patient. Zero: requests have left in a stall.
   double limit_ = HUGE_VAL;
-  bool readable_ = false;       // its counters were there at the newest probe
-  Time counters_due_ = kNever;  // the next reading has waited since then
-  Time rested_at_;              // its canary found no model loaded
+  bool readable_ = false;  // its counters were there at the newest probe
 };
 
 }  // namespace fettle::core

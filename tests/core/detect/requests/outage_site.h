@@ -117,7 +117,7 @@ class Site {
       node(name).balancer.progress.counted(look, server, now);
       node(name).balancer.progress.listed(list, logged, now);
       if (std::ranges::contains(stalled, name))
-        node(name).balancer.overdue_after = node(name).balancer.progress.newest().work;
+        node(name).assessment.requests.stall = node(name).balancer.progress.newest().work;
     }
     record().polled(look, logged, now);
   }

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "core/detect/activity/assess_requests.h"
 #include "core/detect/usual_kind.h"
 
 namespace fettle::core::pending_test {
@@ -14,22 +15,22 @@ using std::chrono::seconds;
 /// One node, whose verdict is bad from the start.
 class Sick {
  public:
-  explicit Sick(Outcome cause, Duration hang_after = kHangAfter) : hang_after_(hang_after) {
+  explicit Sick(Outcome cause, Duration hang_after = kHangAfter) {
+    record.balancer.hang_after = hang_after;
     requests.judged(cause, now);
   }
   Pending look(bool runs, Duration later = seconds(1)) {
     now = now + later;
     ServerView view;
-    requests.describe(record,
-                      {.at = now,
-                       .runs = runs,
-                       .served_at = moved,
-                       .stands_since = stands_since,
-                       .given_up_after = clients_give_up ? minutes(2) : minutes(0),
-                       .setting = {.missed_at = missed, .hang_after = hang_after_},
-                       .has_peers = has_peers,
-                       .without_work = now - std::min(now, last_work)},
-                      view);
+    if (moved != Time{})
+      record.balancer.progress.ended({.ending = Ending::Whole, .speaks = true}, moved);
+    RequestPauses& pauses = record.balancer.pauses;
+    pauses.in_all = seconds_in(now - std::min(now, last_work));
+    pauses.stands_since = stands_since;
+    pauses.is_singled_out = true;
+    pauses.given_up_after = clients_give_up ? minutes(2) : minutes(0);
+    pauses.missed_at = missed;
+    requests.describe({.at = now, .runs = runs, .has_peers = has_peers}, view);
     return view.pending;
   }
   void probe(Outcome outcome, Duration took, From from = From::Turn) {
@@ -38,16 +39,13 @@ class Sick {
   }
 
   WorkRecord record;
-  PendingRequests requests;
+  PendingRequests requests{record};
   Time moved, missed;
   Time stands_since = kNever;
   Time last_work = kNever;
   bool clients_give_up = false;
   bool has_peers = false;
   Time now{Duration(minutes(60)).count()};
-
- private:
-  Duration hang_after_;
 };
 
 TEST(PendingRequests, ACanaryThatWaitedBehindAResponseProvesNothingOnceThatHasEnded) {
@@ -113,7 +111,7 @@ TEST(PendingRequests, WithoutACanaryClientsThatGiveUpProveAHangOnceTheNodeHadIts
   node.stands_since = node.now;
   node.look(true, seconds(135));
   node.clients_give_up = true;
-  EXPECT_EQ(node.look(false, PendingRequests::kDropsWorkWithin), Pending::Running);
+  EXPECT_EQ(node.look(false, kDropsWorkWithin), Pending::Running);
   EXPECT_EQ(node.look(false), Pending::Hung);
 }
 
