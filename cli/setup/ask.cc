@@ -95,6 +95,9 @@ class Interview {
       answers_[questions_[question]] = std::move(answer);
     } else if (answers_.empty()) {
       return try_next_way(std::get<io::HttpFailure>(result));
+    } else if (std::get<io::HttpFailure>(result).end == io::End::Refused) {
+      has_ended_ = true;
+      return finish();
     } else if (std::get<io::HttpFailure>(result).timeout) {
       is_cut_short_ = true;
       return finish();
@@ -125,7 +128,7 @@ class Interview {
   void finish() {
     Identity identity = identify(std::exchange(answers_, {}), engines_);
     // The paths that were not asked may have shown more.
-    if (is_cut_short_ && identity.engine.empty() && identity.health_path.empty())
+    if (has_ended_ || (is_cut_short_ && identity.engine.empty() && identity.health_path.empty()))
       identity.starting = true;
     identity.tls = tls_;
     identity.no_response = no_response_;
@@ -139,6 +142,7 @@ class Interview {
   const spec::Engines& engines_;
   Words questions_;
   bool is_cut_short_ = false;
+  bool has_ended_ = false;  // its port closed between two questions
   TlsClient& client_;
   io::SockAddress at_;
   Way way_ = Way::Plain;

@@ -4,6 +4,7 @@
 
 const assert = require('node:assert');
 const fs = require('node:fs');
+const http = require('node:http');
 const path = require('node:path');
 const { test } = require('node:test');
 const { ENGINE_PROGRAM } = require('../../support/js/engine/engine.js');
@@ -132,6 +133,18 @@ story('its ports are taken while it waits for its first server', async (user) =>
     const output = await user.fettle(4, ['up', '--listen', String(listen), '--ui-port', String(ui), url], other);
     assert.match(output, new RegExp(`the port is in use. Choose another with --${option}`));
   }
+});
+
+story('a server that ends between two questions is described only once it is back', async (user) => {
+  const port = await freePort();
+  let asked = 0;
+  const server = http.createServer((_, response) => {
+    if (++asked === 1) server.close(() => setTimeout(() => server.listen(port, '127.0.0.1').unref(), 1000));
+    response.setHeader('connection', 'close').end('{}');
+  }).listen(port, '127.0.0.1').unref();
+  const up = await user.up([`http://127.0.0.1:${port}`]);
+  await up.says(/a failing GET \/health/, 20_000);
+  assert.doesNotMatch(up.output, /no health path responds/);
 });
 
 story('lists, a key file from Windows, and a web UI beyond loopback', async (user) => {
