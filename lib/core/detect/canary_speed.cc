@@ -165,8 +165,9 @@ void CanarySpeed::time_tokens(Node& node, Sample sample, const NodeConditions& c
   const auto load = conditions.load(steps.span);
   const Duration alone = conditions.alone_for(steps.span, !steps.are_tokens);
   // Beside other requests, a timeout or a whole time may show only a long prompt or a queue.
-  const bool shows_speed =
-      steps.are_tokens ? passed || sample.outcome == Outcome::Timeout : passed && load == 0.0;
+  const bool shows_speed = steps.are_tokens
+                               ? passed || sample.outcome == Outcome::Timeout
+                               : passed && load == 0.0 && !conditions.had_users(steps.span);
   if (!shows_speed) return;
 
   // Below these times, the observer's own delays count for too much.

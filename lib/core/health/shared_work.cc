@@ -32,12 +32,13 @@ SharedWork needed_work(const State& state, const NodeState& node, const std::str
   constexpr std::size_t kTargetBytesMax = 100;
   constexpr Duration kResponseMax = std::chrono::hours(24);
   if (state.level < kGateSharedWork || work == SharedWork{}) return {};
-  if (state.level < kGateAssessment) work.part_waits = false;
-  if (!needs_use) work = {.failed = std::move(work.failed), .part_waits = work.part_waits};
+  if (state.level < kGateAssessment) work.parts.clear();
+  if (!needs_use) work = {.failed = std::move(work.failed), .parts = std::move(work.parts)};
   if (work == SharedWork{} || lookers_of(node) == std::vector{host}) return {};
   work.longest_response = std::clamp(work.longest_response, Duration{0}, kResponseMax);
   work.waiting = std::min(work.waiting, SharedWork::kCountedMax);
   work.failed.resize(std::min(work.failed.size(), kFailedRequestsMax));
+  work.parts.resize(std::min(work.parts.size(), WaitingPart::kListedMax));
   for (FailedRequest& one : work.failed) one.target = beginning(one.target, kTargetBytesMax);
   return work;
 }

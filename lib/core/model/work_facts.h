@@ -78,6 +78,26 @@ struct WorkFacts {
   FailedRequests failed;  // those that began after `completed_at`
 };
 
+/// A model and path of a node for which requests get nothing, as one load balancer's host knows it.
+struct WaitingPart {
+  /// From the first wait at any load balancer. That is before any alert about its users.
+  static constexpr Duration kReportedAfter = std::chrono::seconds(30);
+  static constexpr std::uint8_t kSeveral = 2;
+  static constexpr std::size_t kListedMax = 4;
+
+  std::uint64_t model = 0;  // hashes, as in RequestLook
+  std::uint64_t target = 0;
+  std::uint8_t requests = 0;  // that wait or gave up at this load balancer, up to kSeveral
+  bool has_served = false;    // at any time, by this load balancer
+  bool is_overtaken = false;  // the node has served later work
+  friend bool operator==(const WaitingPart&, const WaitingPart&) = default;
+};
+
+template <typename Archive>
+void fields(Archive& archive, WaitingPart& part) {
+  archive(part.model, part.target, part.requests, part.has_served, part.is_overtaken);
+}
+
 /// Each change costs a log entry, so it has no live numbers.
 struct SharedWork {
   /// Views store it, so append only.
@@ -97,9 +117,8 @@ struct SharedWork {
   std::uint8_t waiting = 0;      // with Waits: the requests, up to kCountedMax
   Duration longest_response{0};  // the same
   FailedRequests failed;         // in a row, by that host's clock
-  /// All requests for a model or path that has served get nothing there, while other work is
-  /// served. Only the node's own host can tell whether its processes work on them.
-  bool part_waits = false;
+  /// Only the node's own host can tell whether its processes work on their requests.
+  std::vector<WaitingPart> parts;
   friend bool operator==(const SharedWork&, const SharedWork&) = default;
 };
 constexpr SharedWork::State enum_last(SharedWork::State /*any*/) {
@@ -109,7 +128,7 @@ constexpr SharedWork::State enum_last(SharedWork::State /*any*/) {
 template <typename Archive>
 void fields(Archive& archive, SharedWork& work) {
   archive(work.state, work.prepares, work.waiting, work.longest_response, work.failed);
-  since(archive, kGateAssessment, work.part_waits);
+  since(archive, kGateAssessment, work.parts);
 }
 
 using SharedWorkByHost = std::map<std::string, SharedWork>;

@@ -85,8 +85,8 @@ ActivityNeeds ActivityRecorder::needs_of_wait() {
                       deadline <= now && now - deadline < UsageMeter::kSampleLag;
   const bool waits = node_.counters_stand() || node_.health().fails_since != kNever ||
                      last().work_reported || life().work.since() < now;
-  const bool part_waits = record_->balancer.open.has_waiting_part(now) ||
-                          record_->elsewhere.part_waits_since() != kNever;
+  const bool part_waits =
+      record_->balancer.open.has_waiting_part(now) || !record_->elsewhere.waiting_parts().empty();
   // A stall counts from the first reading that shows it. A local request that pauses calls for that
   // reading at once, but this host does not see those of another gateway pause.
   const CounterRecord& counters = node_.counters();

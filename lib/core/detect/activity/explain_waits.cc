@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "core/detect/activity/process_signs.h"
+#include "core/detect/activity/waiting_parts.h"
 
 namespace fettle::core {
 namespace explaining {
@@ -15,10 +16,8 @@ using DeadPart = WaitFindings::DeadPart;
 
 /// By this time a list or a report has shown whom the node served in a second.
 constexpr Duration kSettlesWithin = std::chrono::seconds(10);
-/// A part is suspected from this wait on, which is before any alert about its users.
-constexpr Duration kSuspectedAfter = std::chrono::seconds(30);
 /// The gateway sends a dropped request again first, which may spare the restart.
-constexpr Duration kDeadAfter = kDroppedAfter + std::chrono::seconds(15);
+constexpr Duration kDeadAfter = kDroppedAfter + std::chrono::seconds(5);
 constexpr std::size_t kDroppedMax = 64;
 
 /// The sum of the seconds in which the node served nobody.
@@ -134,20 +133,6 @@ Explanation explain(const WorkRecord& record, const Signs& signs, const Wait& wa
   return {None, std::max(wait.since, *signs.rests_since)};
 }
 
-/// Later work has been served, and not only long ago.
-bool is_overtaken(const OpenRequests& open, Time began, Time now) {
-  return open.served_began() > began + Progress::kTogether &&
-         now - open.served_at() < kDroppedAfter;
-}
-
-/// A server without counters may do nothing for a while in each of its long jobs.
-Duration time_for_long_jobs(const WorkRecord& record) {
-  if (record.counters.exist()) return Duration{0};
-  const Duration usual = std::min<Duration>(
-      kStepsOfAHang * record.balancer.served.longest_response(), record.balancer.hang_after);
-  return std::max<Duration>(usual - kDroppedAfter, Duration{0});
-}
-
 /// Beyond the usual wait. A loaded model may be writing a long response that is no stream.
 Duration patience_with(const Request& request, Duration hang_after) {
   constexpr Duration kPerByte = std::chrono::milliseconds(2);  // about 125 tokens a second
@@ -176,27 +161,12 @@ void add_request(const WorkRecord& record, const Signs& signs, const Request& re
     found.starving.insert(*streak);
 }
 
-/// Since when all requests for that part have waited for longer than its jobs explain. Returns
-/// kNever if it is not suspected. One request may only have been dropped.
-Time part_waits_since(const WorkRecord& record, OpenRequests::Part part, Time now) {
-  const OpenRequests& open = record.balancer.open;
-  const auto found = open.streaks().find(part);
-  if (found == open.streaks().end()) return kNever;
-  const OpenRequests::Streak& streak = found->second;
-  const Time since = streak.since + time_for_long_jobs(record) + (open.listed_at() - streak.until);
-  const bool is_suspected = streak.waiting + streak.gone > 1 && now - since >= kSuspectedAfter &&
-                            now - streak.until < RequestLedger::kSpread &&
-                            is_overtaken(open, streak.since, now) &&
-                            record.balancer.served.has_served(part.model, part.target);
-  return is_suspected ? since : kNever;
-}
-
 /// A request of a working part runs, or the processes have just begun to work.
-bool has_other_work(const WorkRecord& record, Time now) {
+bool has_other_work(const WorkRecord& record, const WaitingParts& parts, Time now) {
   constexpr int kSeconds = 3;
   const auto is_other = [&](const Request& request) {
     return now - request.began >= std::chrono::seconds(kSeconds) &&
-           part_waits_since(record, request.part, now) == kNever;
+           !parts.suspected.contains(request.part);
   };
   const auto newest =
       record.processes.life.log.seconds() | std::views::reverse | std::views::take(kSeconds);
@@ -204,11 +174,13 @@ bool has_other_work(const WorkRecord& record, Time now) {
          std::ranges::all_of(newest, is_busy);
 }
 
-DeadPart find_dead_part(const WorkRecord& record, const Signs& signs, Time since, Time now) {
+DeadPart find_dead_part(const WorkRecord& record, const Signs& signs, const WaitingParts& parts,
+                        Time now) {
+  const Time since = parts.since;
   if (since == kNever || !signs.rests_since) return DeadPart::None;
   const Time none_since = explain(record, signs, {.since = since, .is_overtaken = true}).none_since;
   if (none_since == kNever) return DeadPart::None;
-  const bool is_due = now - none_since >= kDeadAfter && !has_other_work(record, now);
+  const bool is_due = now - none_since >= kDeadAfter && !has_other_work(record, parts, now);
   return is_due ? DeadPart::Confirmed : DeadPart::Suspected;
 }
 
@@ -218,24 +190,16 @@ DeadPart find_dead_part(const WorkRecord& record, const Signs& signs, Time since
 WaitFindings explain_waits(const WorkRecord& record, Time now) {
   using namespace explaining;
   const OpenRequests& open = record.balancer.open;
-  const bool is_listed = now - open.listed_at() <= 2 * kSettlesWithin;
-  Time since = kNever;
-  // A tool that the server runs may take any time, and keep the others waiting.
-  if (is_listed && std::ranges::none_of(open.requests(), &Request::stateful)) {
-    for (const auto& [part, streak] : open.streaks())
-      since = std::min(since, part_waits_since(record, part, now));
-  }
-  WaitFindings found{.part_waits = since != kNever};
-  if (const Time heard = record.elsewhere.part_waits_since(); heard != kNever)
-    since = std::min(since, heard - kSuspectedAfter);
+  const WaitingParts parts = find_waiting_parts(record, now);
+  WaitFindings found;
   auto silent = open.requests() | std::views::filter([&](const Request& request) {
-                  return is_listed && !request.has_begun &&
+                  return open.is_listed(now) && !request.has_begun &&
                          now - request.silent_since >= RequestLedger::kSpread;
                 });
-  if (since == kNever && silent.empty()) return found;
+  if (parts.suspected.empty() && silent.empty()) return found;
   const Signs signs = signs_of(record, now);
   for (const Request& request : silent) add_request(record, signs, request, now, found);
-  found.dead_part = find_dead_part(record, signs, since, now);
+  found.dead_part = find_dead_part(record, signs, parts, now);
   return found;
 }
 

@@ -35,8 +35,6 @@ struct WaitFindings {
   std::int64_t overdue = 0;
   /// The parts of those, if all their requests get nothing.
   std::map<OpenRequests::Part, OpenRequests::Streak> starving;
-  /// For SharedWork::part_waits.
-  bool part_waits = false;
   /// Only the node's own host finds one.
   DeadPart dead_part = DeadPart::None;
 };

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "core/detect/activity/explain_waits.h"
+#include "core/detect/activity/waiting_parts.h"
 
 namespace fettle::core {
 namespace {
@@ -200,8 +200,9 @@ OutageJudge::Outage OutageJudge::find_outage(const ServiceRecord& service, const
   }
   if (std::string starves = starvation_.finding(service, now); !starves.empty()) {
     // A dead model is no overload.
-    const bool has_dead_part = any_node(
-        service, [now](const WorkRecord& node) { return explain_waits(node, now).part_waits; });
+    const bool has_dead_part = any_node(service, [now](const WorkRecord& node) {
+      return !find_waiting_parts(node, now).suspected.empty();
+    });
     return {{std::move(starves)},
             Outage::By::Starvation,
             starvation_.age(now),

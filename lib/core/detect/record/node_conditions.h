@@ -40,6 +40,9 @@ class NodeConditions {
 
   /// The most requests that ran beside a canary. Nothing: that is not known.
   [[nodiscard]] std::optional<double> load(Span canary) const;
+  /// The load balancer had a request there. A canary may then have waited in a queue that the
+  /// engine's gauges do not show, as Ollama's.
+  [[nodiscard]] bool had_users(Span canary) const { return most_at_balancer(canary) > 0.0; }
   /// For how long in one piece the canary is known to have been the only running request.
   /// `may_queue`: it may have waited during the span, behind the one request that ran.
   [[nodiscard]] Duration alone_for(Span canary, bool may_queue) const;

@@ -73,6 +73,11 @@ class OpenRequests {
   /// Of the newest list.
   [[nodiscard]] const std::vector<Request>& requests() const { return requests_; }
   [[nodiscard]] Time listed_at() const { return listed_at_; }
+  /// That list is recent enough to show what waits now.
+  [[nodiscard]] bool is_listed(Time now) const {
+    constexpr Duration kStandsFor = std::chrono::seconds(20);
+    return now - listed_at_ <= kStandsFor;
+  }
   [[nodiscard]] const std::map<Part, Streak>& streaks() const { return streaks_; }
   /// A request has lately waited for longer than a moment without moving.
   [[nodiscard]] bool has_waiting_part(Time now) const;

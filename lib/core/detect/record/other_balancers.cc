@@ -25,7 +25,6 @@ void OtherBalancers::follow(Time now) {
       other.used_at = now - SharedWork::kLastsFor;
     }
     track_since(other.waits_since, state == Waits, now - SharedWork::kWaitsFrom);
-    track_since(other.part_waits_since, other.report.part_waits, now);
     take_failures(other, now);
     const bool is_news = std::exchange(other.awaits_service, state == Used || state == Unused);
     if (state != Served) continue;
@@ -34,6 +33,22 @@ void OtherBalancers::follow(Time now) {
     served_after_ = std::max(served_after_, now - ago);
   }
   if (served_until_ == now) failed_.clear();
+  sum_parts(now);
+}
+
+void OtherBalancers::sum_parts(Time now) {
+  auto before = std::exchange(parts_, {});
+  for (const auto& [host, other] : others_) {
+    for (const WaitingPart& one : other.report.parts) {
+      const OpenRequests::Part part{one.model, one.target};
+      PartWaits& sum = parts_[part];
+      sum.requests += one.requests;
+      sum.has_served = sum.has_served || one.has_served;
+      sum.is_overtaken = sum.is_overtaken || one.is_overtaken;
+      if (one.requests > 0)
+        sum.since = std::min(before[part].since, now - WaitingPart::kReportedAfter);
+    }
+  }
 }
 
 /// A report repeats the failures of the one before.
@@ -69,12 +84,6 @@ std::int64_t OtherBalancers::waiting() const {
   std::int64_t all = 0;
   for (const auto& [host, other] : others_) all += other.report.waiting;
   return all;
-}
-
-Time OtherBalancers::part_waits_since() const {
-  Time since = kNever;
-  for (const auto& [host, other] : others_) since = std::min(since, other.part_waits_since);
-  return since;
 }
 
 std::optional<Time> OtherBalancers::used_at() const {

@@ -6,6 +6,7 @@
 
 #include "core/detect/activity/assess.h"
 #include "core/detect/activity/explain_waits.h"
+#include "core/detect/activity/waiting_parts.h"
 #include "core/model/hang_limits.h"
 
 namespace fettle::core {
@@ -362,7 +363,7 @@ void JudgedNode::describe(ServerView& view, bool runs, const BalancerSetting& se
   const bool is_accused = view.suspected != DivertCause::None || view.convicted != Conviction::None;
   if (is_accused) view.measurement = measurement_;
   view.work = record_->shared(shared_, now);
-  view.work.part_waits = explain_waits(*record_, now).part_waits;
+  view.work.parts = find_waiting_parts(*record_, now).report;
   shared_ = view.work;
   view.serving =
       !breaker_.is_open() && found_.served_at != Time{} && now - found_.served_at < kQuietAfter;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
+#include "core/detect/activity/waiting_parts.h"
 #include "core/detect/outage/lesser_losses.h"
 #include "tests/core/detect/requests/activity_rig.h"
 
@@ -145,8 +146,8 @@ TEST(DeadModel, IsSuspectedBeforeAnyAlertAndConfirmedBesideTheOtherModelsWork) {
   node.asks();
   const int suspected = node.until([&] { return node.found.dead_part == DeadPart::Suspected; });
   EXPECT_PRED2(is_about, suspected, 30);
-  EXPECT_TRUE(node.found.part_waits);
-  EXPECT_PRED2(is_about, suspected + node.until_dead(), 135);
+  EXPECT_EQ(find_waiting_parts(node.record, node.now.at).report.size(), 1U);
+  EXPECT_PRED2(is_about, suspected + node.until_dead(), 125);
   node.asks("small");
   EXPECT_PRED2(is_about, node.until([&] { return node.found.dead_part != DeadPart::Confirmed; }), 1)
       << "a restart would cut that";
@@ -159,7 +160,7 @@ TEST(DeadModel, ClientsThatGiveUpShowItTooAndOneResponseRefutesIt) {
       if (second % 30 == 1) node.running = {node.asks()};
       if (responds && second % 100 == 0) node.serves("big");
     });
-    EXPECT_EQ(is_about(took, 135), !responds) << took;
+    EXPECT_EQ(is_about(took, 125), !responds) << took;
   }
 }
 
@@ -204,12 +205,36 @@ TEST(DeadModel, IsNoneThatNeverServedRunsAToolOrAwaitsASlowClient) {
 
 TEST(DeadModel, IsFoundByItsOwnHostIfUsersEnterAtAnother) {
   TwoModels node;
-  node.record.elsewhere.hear({{"m2", {.part_waits = true}}});
+  node.record.elsewhere.hear({{"m2", {.parts = {{.model = stable_hash("big"), .requests = 2}}}}});
   const int took = node.until_dead([&](ProcessSample& one, int second) {
     node.record.elsewhere.follow(one.at);
     if (second % 10 == 0) one.cpu += seconds(1);
   });
   EXPECT_PRED2(is_about, took, 135);
+}
+
+TEST(DeadModel, SingleRequestsAtSeveralGatewaysAddUpIfTheyAreForOneModel) {
+  for (const std::string model : {"big", "new"}) {
+    TwoModels node;
+    node.asks();
+    node.record.elsewhere.hear({{"m2", {.parts = {{.model = stable_hash(model), .requests = 1}}}}});
+    const int took =
+        node.until_dead([&](ProcessSample& one, int) { node.record.elsewhere.follow(one.at); });
+    EXPECT_EQ(took > 0, model == "big");
+  }
+}
+
+TEST(DeadModel, AHostTellsThatAModelHasServedOnlyWhileRequestsWaitForIt) {
+  TwoModels node;
+  const auto report_after = [&](std::uint8_t requests) {
+    const WaitingPart part{.model = stable_hash("big"), .requests = requests};
+    node.record.elsewhere.hear({{"m2", {.parts = {part}}}});
+    node.record.elsewhere.follow(node.now.at);
+    return find_waiting_parts(node.record, node.now.at).report;
+  };
+  const std::vector<WaitingPart> has_served{{.model = stable_hash("big"), .has_served = true}};
+  EXPECT_EQ(report_after(1), has_served);
+  EXPECT_TRUE(report_after(0).empty());
 }
 
 }  // namespace fettle::core::activity_test
