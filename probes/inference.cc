@@ -217,7 +217,7 @@ class InferenceProbe final : public Probe {
     const bool reloaded =
         first && choice_.server == Server::Ollama && load && chooser_.ollama().caused_reload(*load);
     if (std::exchange(choice_.loads, false) || reloaded) {
-      client_.restart_latency();
+      client_.discard_latency();
       ++node_.record().interruptions;
     }
     if (reloaded) return client_.finish(Outcome::Pass, detail_of_pass(), readings_);

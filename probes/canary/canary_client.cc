@@ -50,6 +50,7 @@ void CanaryClient::fetch(const std::string& path, Fetched fetched, const std::st
 void CanaryClient::ask(const std::string& path, const std::string& body, Patience patience,
                        OnBody on_body, std::function<void(int status)> answered) {
   Channel* channel = channel_.get();
+  if (measured_from_ == core::kNever) restart_latency();
   set_deadline(patience);
   channel->received = 0;
   channel->asker.set_on_body([this, channel, patience, on_body = std::move(on_body)](

@@ -48,7 +48,11 @@ class CanaryClient {
 
   /// The probe's latency counts from now: what came before was not the node's slowness.
   void restart_latency() { measured_from_ = io::Loop::now(); }
-  core::Duration latency() const { return io::Loop::now() - measured_from_; }
+  /// The last response included a load. The latency is zero, which means untimed, until ask().
+  void discard_latency() { measured_from_ = core::kNever; }
+  core::Duration latency() const {
+    return measured_from_ == core::kNever ? core::Duration{0} : io::Loop::now() - measured_from_;
+  }
   core::Duration timeout() const { return timeout_; }
   core::Duration time_left() const { return deadline_ - io::Loop::now(); }
 

@@ -102,7 +102,8 @@ void ResultCheck::run(Look passed, ModelChoice choice, std::vector<Question> rou
   if (!hints_.enabled) return end();
   choice_ = std::move(choice);
   routes_ = std::move(routes);
-  fastest_canary_ = std::min(fastest_canary_, passed_->latency);
+  if (passed_->latency > core::Duration{0})
+    fastest_canary_ = std::min(fastest_canary_, passed_->latency);
   note_speed();
   began_ = io::Loop::now();
   follow_hints();

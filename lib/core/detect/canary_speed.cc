@@ -165,15 +165,15 @@ void CanarySpeed::time_tokens(Node& node, Sample sample, const NodeConditions& c
   const auto load = conditions.load(steps.span);
   const Duration alone = conditions.alone_for(steps.span, !steps.are_tokens);
   // Beside other requests, a timeout or a whole time may show only a long prompt or a queue.
+  const Timing whole = timing_of(sample);
   const bool shows_speed = steps.are_tokens
                                ? passed || sample.outcome == Outcome::Timeout
-                               : passed && load == 0.0 && !conditions.had_users(steps.span);
+                               : whole.complete && load == 0.0 && !conditions.had_users(steps.span);
   if (!shows_speed) return;
 
   // Below these times, the observer's own delays count for too much.
   constexpr Duration kTokenMin = std::chrono::milliseconds(2);
   constexpr Duration kSlowFrom = std::chrono::milliseconds(250);
-  const Timing whole = timing_of(sample);
   Timing step{.of = {Work::CanarySteps, whole.of.id, steps.are_tokens ? 1 : 0},
               .began = sample.at,
               .took = std::max(steps.mean, kTokenMin)};

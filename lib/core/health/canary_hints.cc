@@ -33,16 +33,6 @@ bool run_awaits_probes(const State& state, const std::string& name) {
   });
 }
 
-/// A canary would wait for a part that is gone, and a head with an open request does not stop.
-bool run_stops_parts(const State& state, const std::string& name) {
-  const auto stops = [&](const Run& run) {
-    const StepProgress* step = step_of(run);
-    return step != nullptr && step->node == name && step->act < step->acts.size() &&
-           step->acts[step->act].round == Round::Stop;
-  };
-  return state.level >= kGateAssessment && std::ranges::any_of(runs_at(state, name), stops);
-}
-
 /// An engine that has reported its sleep also reports when it wakes, and the observers heed that.
 bool is_canary_paused(const State& state, const std::string& name, const NodeState& node) {
   return state.level >= kGateSafeChecks && node.work && node.work->left && !node.work->was_down &&
@@ -92,7 +82,7 @@ CanaryHints hints_for(const State& state, const std::string& name) {
           .stopped = is_canary_stopped(state, node.service),
           .in_doubt = is_in_doubt(node.canary),
           .has_work = state.level >= kGateHostReports && has_waiting_work(node),
-          .paused = is_canary_paused(state, name, node) || run_stops_parts(state, name),
+          .paused = is_canary_paused(state, name, node),
           .may_skip = state.level >= kGateFootprint && node.verdict == Verdict::Healthy &&
                       node.role == NodeRole::Active,
           .users = users_at(state, node)};

@@ -119,7 +119,6 @@ bool is_halfway(const Run& run) {
 void part_begins(Applying& ap, StepProgress& step) {
   const PartAct* act = part_act(step);
   if (act == nullptr) return;
-  if (ap.state.level >= kGateAssessment) ap.watches_changed = true;  // for CanaryHints::paused
   const bool stops = act->round == Round::Stop || (act->round == Round::Whole && step.means.lowers);
   if (stops && ap.state.level >= kGateParts)
     ap.state.nodes.at(step.node).parts.stopped.insert(part_key(act->host, act->unit));

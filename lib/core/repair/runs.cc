@@ -54,8 +54,6 @@ void finish_run(Applying& ap, Run& run, RunState state, std::string reason) {
   for (const StepProgress& step : run.steps) {
     if (run.planned) open_after_restart(ap, step.node, true);
     end_start_order(ap, run, step.node);
-    // CanaryHints::paused may hold for the stop of its parts.
-    if (ap.state.level >= kGateAssessment && !step.acts.empty()) ap.watches_changed = true;
   }
   run.state = state;
   run.finished_at = ap.state.wall;

@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include "core/health/canary_hints.h"
 #include "tests/support/unit_story.h"
 
 namespace fettle::core {
@@ -64,18 +63,6 @@ TEST(Parts, AreStoppedTogetherAndStartedInOrder) {
       << "it listens only once all of them have started";
   story.all_say("a", Verdict::Healthy);
   EXPECT_EQ(story.acted_on(kRestore), Names{"a"});
-}
-
-TEST(Parts, GetNoCanaryWhileTheyAreStopped) {
-  if (EngineStory::level < kGateAssessment) GTEST_SKIP();
-  EngineStory story = with_group();
-  dies_and_is_explained(story);
-  std::vector<bool> paused;
-  for (int i = 0; i < 6; ++i) {
-    paused.push_back(hints_for(story.engine.state(), "a").paused);
-    story.answers(TaskState::Done);
-  }
-  EXPECT_EQ(paused, (std::vector{false, false, true, true, false, false}));
 }
 
 TEST(Parts, AreAllStartedThoughTheNodeLooksWellMeanwhile) {

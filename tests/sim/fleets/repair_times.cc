@@ -65,9 +65,12 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of(const Node& node) const 
   return node.fault() == Fault::StaysSlow ? limit_of_slowness(node) : std::nullopt;
 }
 
-/// A hang that the node's own host has confirmed gets no time to stop by itself.
+/// A hang that the node's own host has confirmed gets no time to stop by itself. A planned restart
+/// does give a head that time, also once its worker has stopped, since it may be saving its state.
 std::optional<RepairTimes::Limit> RepairTimes::limit_of_stop(const Node& node) const {
-  if (!node.stands() || !play_.scenario.sees_processes) return std::nullopt;
+  const Scenario& scenario = play_.scenario;
+  if (!node.stands() || !scenario.sees_processes || scenario.fault == Fault::Restart)
+    return std::nullopt;
   return Limit{"a hung process that ignores its stop", seconds(1)};
 }
 

@@ -50,12 +50,18 @@ bool is_busy(const UsageSecond& second) {
   return second.gpu_works || second.cpu > 5 * second.idle_cpu;
 }
 
+/// A response or a canary of this host explains what the processes did in that second.
+bool has_served_in(const WorkRecord& record, const UsageSecond& second) {
+  // Threads spin for a moment after a response, and NVML shows a load for some seconds longer.
+  constexpr Duration kCpuLag = std::chrono::milliseconds(500), kGpuLag = std::chrono::seconds(5);
+  const Duration lag = second.gpu_works ? kGpuLag : kCpuLag;
+  return record.balancer.open.served_in({second.from - lag, second.until});
+}
+
 /// Since when the processes have done nothing but serve others. Returns kNever if they work, and
 /// nullopt if they are not wholly visible or have seldom been free. They may use `tolerance`
 /// times the CPU of idle processes.
 std::optional<Time> find_rest(const WorkRecord& record, int tolerance, Time now) {
-  // Threads spin for a moment after a response, and NVML shows a load for some seconds longer.
-  constexpr Duration kCpuLag = std::chrono::milliseconds(500), kGpuLag = std::chrono::seconds(5);
   if (!record.processes.are_running || now - record.activity.read_at > kSettlesWithin)
     return std::nullopt;
   // The times of other hosts' canaries and users are not known, so short bursts may be theirs.
@@ -66,8 +72,7 @@ std::optional<Time> find_rest(const WorkRecord& record, int tolerance, Time now)
   for (const UsageSecond& second : record.processes.life.log.seconds() | std::views::reverse) {
     if (second.seen == UsageSecond::Seen::Partly) return since;
     if (now - second.until < kSettlesWithin) continue;
-    const Duration lag = second.gpu_works ? kGpuLag : kCpuLag;
-    if (!record.balancer.open.served_in({second.from - lag, second.until})) {
+    if (!has_served_in(record, second)) {
       if (has_other_users && is_busy(second)) {
         bursts += second.until - second.from;
       } else {
@@ -170,8 +175,11 @@ bool has_other_work(const WorkRecord& record, const WaitingParts& parts, Time no
   };
   const auto newest =
       record.processes.life.log.seconds() | std::views::reverse | std::views::take(kSeconds);
+  const auto is_unknown_work = [&](const UsageSecond& second) {
+    return is_busy(second) && !has_served_in(record, second);
+  };
   return std::ranges::any_of(record.balancer.open.requests(), is_other) ||
-         std::ranges::all_of(newest, is_busy);
+         std::ranges::all_of(newest, is_unknown_work);
 }
 
 DeadPart find_dead_part(const WorkRecord& record, const Signs& signs, const WaitingParts& parts,

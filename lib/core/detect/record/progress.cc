@@ -241,6 +241,13 @@ void Progress::served(bool streamed, Time began, std::uint64_t model, Time at) {
   newest_.served_began = std::max(newest_.served_began, began);
 }
 
+bool Progress::all_silent_since(Time at) const {
+  const auto is_silent = [at](const auto& one) {
+    return !one.second.has_tokens && one.second.began <= at;
+  };
+  return waits_.requests > 0 && list_.size() == running_ && std::ranges::all_of(list_, is_silent);
+}
+
 void Progress::excuse() {
   for (auto& [id, request] : list_) request.excused = true;
   waits_ = {.oldest_began = waits_.oldest_began,

@@ -94,6 +94,8 @@ class Progress {
 
   /// By the load balancer's count, else by the engine's.
   [[nodiscard]] std::uint64_t running() const { return running_; }
+  /// Requests wait, and all listed ones began by then and have had no token.
+  [[nodiscard]] bool all_silent_since(Time at) const;
   [[nodiscard]] const Waits& waits() const { return waits_; }
   [[nodiscard]] const Unanswered& unanswered() const { return unanswered_; }
   [[nodiscard]] const Newest& newest() const { return newest_; }

@@ -15,6 +15,7 @@ void PromptTime::canary(const Sample& sample) {
   if (sample.cached || sample.untimed) return;
   // A canary without a stream gives only the upper bound.
   const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
+  if (first == Duration{0}) return;  // it only loaded its model
   const Duration step = step_time_in(sample.readings).value_or(first);
   const std::pair took(seconds_in(first), seconds_in(first - step) - kJitterSeconds);
   auto& quickest = canaries_.try_emplace(timing_of(sample).of.id, took).first->second;

@@ -250,7 +250,7 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
     }
   }
   follow_standstill(now);
-  if (waited && breaker_.state() == CircuitBreaker::State::HalfOpen) {
+  if ((waited && breaker_.state() == CircuitBreaker::State::HalfOpen) || are_all_overtaken(now)) {
     progress().excuse();
     requests().pauses.measured.reset();
     record_->assessment = assess(*record_);
@@ -279,6 +279,16 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
   if (progress().batches()) all.batching.push_back(server);
   if (record_->prepares() || record_->elsewhere.prepare()) all.preparing.push_back(server);
   all.dropped.append_range(explain_waits(*record_, now).dropped);
+}
+
+/// A canary has passed all requests, which have long had no byte. So they show no stall of the
+/// node, and are left to explain_waits(). A canary after each pause would hide whether its
+/// processes rest.
+bool JudgedNode::are_all_overtaken(Time now) const {
+  const bool has_just_passed = found_.canary_says() == CanaryRecord::Says::Passes &&
+                               now - found_.canary->ended <= kCallGap;
+  return has_just_passed && found_.setting.rescues && !breaker_.is_open() &&
+         progress().all_silent_since(found_.canary->began - Progress::kLastingFrom);
 }
 
 /// If the peers' requests time out too, that may be an overload. Without peers it takes more

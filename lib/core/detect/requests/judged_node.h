@@ -78,6 +78,7 @@ class JudgedNode {
   [[nodiscard]] RequestTable& table() const { return requests().table; }
   void begin_life(Time at);
   void find(const BalancerSetting& setting, Time now);
+  [[nodiscard]] bool are_all_overtaken(Time now) const;
   [[nodiscard]] bool all_time_out(Time now) const;
   [[nodiscard]] UserActivity activity() const;
   void note_pauses(const BalancerSetting& setting, Time now) const;

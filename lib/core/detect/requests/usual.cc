@@ -43,7 +43,8 @@ Timing timing_of(const Sample& canary) {
   return {.of = {Work::Canary, stable_hash(asked)},
           .began = canary.at,
           .took = canary.latency,
-          .complete = canary.outcome == Outcome::Pass,
+          // A canary that only loaded its model has no latency.
+          .complete = canary.outcome == Outcome::Pass && canary.latency > Duration{0},
           .waited = canary.latency};
 }
 
