@@ -250,7 +250,9 @@ void JudgedNode::review(const BalancerSetting& setting, ProbeCalls& calls, Time 
     }
   }
   follow_standstill(now);
-  if ((waited && breaker_.state() == CircuitBreaker::State::HalfOpen) || are_all_overtaken(now)) {
+  const bool resumes = waited && breaker_.state() == CircuitBreaker::State::HalfOpen;
+  if (resumes) slowness_.resumed(now);
+  if (resumes || are_all_overtaken(now)) {
     progress().excuse();
     requests().pauses.measured.reset();
     record_->assessment = assess(*record_);
@@ -285,8 +287,8 @@ void JudgedNode::suspect(Suspicions& all, const std::string& server, Time now) c
 /// node, and are left to explain_waits(). A canary after each pause would hide whether its
 /// processes rest.
 bool JudgedNode::are_all_overtaken(Time now) const {
-  const bool has_just_passed = found_.canary_says() == CanaryRecord::Says::Passes &&
-                               now - found_.canary->ended <= kCallGap;
+  const bool has_just_passed =
+      found_.canary_says() == CanaryRecord::Says::Passes && now - found_.canary->ended <= kCallGap;
   return has_just_passed && found_.setting.rescues && !breaker_.is_open() &&
          progress().all_silent_since(found_.canary->began - Progress::kLastingFrom);
 }

@@ -29,6 +29,7 @@ double SlownessTest::load_at(Time began) const {
 /// past: short ones may come into view only because the node is slow.
 bool SlownessTest::decides(const Timing& timing) const {
   constexpr double kKnownAfter = 10;  // seconds
+  if (timing.began < resumed_at_) return false;
   const bool of_streams = timing.of.what == Work::Streams;
   const bool known = streamed_ >= kKnownAfter && (!spell_ || spell_->of_streams);
   return of_streams ? known : !(known && streams_);

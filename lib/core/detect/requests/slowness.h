@@ -46,6 +46,8 @@ class SlownessTest {
   /// How many times slower than at its lowest load it wrote the tokens of both its newest timings.
   /// It is 1 while users have lost less than kLimitMin by that.
   [[nodiscard]] double writes_slower() const;
+  /// A stall has ended. What began before includes that pause, and so shows no slowness.
+  void resumed(Time at) { resumed_at_ = at; }
   void forget_spell() { spell_.reset(); }
   /// `responses`: of the node and its peers so far.
   SlownessFinding find(const Peers<SlownessTest>& peers, double responses, double slow_factor,
@@ -77,6 +79,7 @@ class SlownessTest {
   Longest longest_;
   Longest prompts_;
   Time newest_;
+  Time resumed_at_;
   bool newest_slow_ = false;
 };
 

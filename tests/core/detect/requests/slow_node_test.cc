@@ -105,6 +105,22 @@ TEST_F(SlowNode, IsFoundAlsoIfItsFirstCanariesWaitedInAQueue) {
   expect_restart_after_two_minutes();
 }
 
+TEST_F(SlowNode, ACanaryThatOnlyLoadedItsModelIsNoBaseline) {
+  signals = Signals();
+  signals.watch({{.service = "chat", .node = "a"}});
+  has_gateway = true;
+  const auto embeds = [this](Duration latency) {
+    pass(10s, 0);
+    see(kCanary, {.outcome = Outcome::Pass, .at = now, .latency = latency});
+  };
+  embeds(0s);
+  for (int i = 0; i < 30; ++i) embeds(400ms);
+  EXPECT_EQ(warning(), "");
+  EXPECT_FALSE(asks());
+  for (int i = 0; i < 30; ++i) embeds(4s);
+  EXPECT_NE(warning(), "");
+}
+
 TEST_F(SlowNode, ANewProcessEndsTheRequestAndOnlySpeedEndsTheWarning) {
   slower = 10;
   expect_restart_after_two_minutes();

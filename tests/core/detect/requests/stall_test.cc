@@ -340,7 +340,7 @@ TEST(Stall, WaitsOfUsersAndCanariesAddUpAndCountOnceWhereTheyOverlap) {
       node.not_listed();
       silence.update(record, now);
     }
-    silence.probed(canary, canary.outcome, node);
+    silence.probed(canary, canary.outcome, record.balancer);
     node.probed(canary);
     silence.update(record, now);
     return silence.find(record, {}, 0, {}, true, Time{}, now).in_all;
