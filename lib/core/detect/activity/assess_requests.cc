@@ -68,7 +68,7 @@ bool is_overdue(const WorkRecord& record) {
   if (!pauses.measured) return false;
   if (std::max(record.balancer.polled_at, record.counters.responded_at()) > pauses.measured->at)
     return record.assessment.requests.overdue;
-  if (pauses.measured->pause > 0 && pauses.in_all >= seconds_in(record.balancer.hang_after))
+  if (pauses.measured->pause > 0 && pauses.in_all >= seconds_in(pauses.hang_after))
     return true;
   return !record.prepares() && is_work_due(record, *pauses.measured);
 }
@@ -108,7 +108,7 @@ void apply_limits(const WorkRecord& record, Assessment::Requests& found) {
   const Time since =
       std::max({silent_since, record.balancer.progress.newest().served, pauses.missed_at});
   const Time until = had_time ? now : pauses.ran_at.value_or(now);
-  found.silence_is_over = until - since >= record.balancer.hang_after;
+  found.silence_is_over = until - since >= pauses.hang_after;
 }
 
 }  // namespace

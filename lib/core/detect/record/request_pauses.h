@@ -4,6 +4,7 @@
 
 #include <optional>
 
+#include "core/model/hang_limits.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -31,6 +32,8 @@ struct RequestPauses {
   bool is_singled_out = false;  // it has peers to compare with, or its breaker is open
   Duration given_up_after{0};   // DirectorWatch's, while clients give up; else zero
   Time missed_at;               // a poll last failed to show all requests
+  /// The service's, or else the load balancer's own timeout for a response.
+  Duration hang_after = kHangAfter;
 
   // PendingRequests writes these.
   Time polled_at;

@@ -307,6 +307,7 @@ void JudgedNode::note_pauses(const BalancerSetting& setting, Time now) const {
   pauses.is_singled_out = !peers_.empty() || breaker_.is_open();
   pauses.given_up_after = progress().clients_gave_up(now) ? setting.given_up_after : Duration{0};
   pauses.missed_at = setting.missed_at;
+  pauses.hang_after = setting.hang_after;
 }
 
 /// A trial does not end it, unless no request comes for so long that nothing is known any more.

@@ -210,7 +210,7 @@ TEST(DeadModel, IsFoundByItsOwnHostIfUsersEnterAtAnother) {
     node.record.elsewhere.follow(one.at);
     if (second % 10 == 0) one.cpu += seconds(1);
   });
-  EXPECT_PRED2(is_about, took, 135);
+  EXPECT_PRED2(is_about, took, 125);
 }
 
 TEST(DeadModel, SingleRequestsAtSeveralGatewaysAddUpIfTheyAreForOneModel) {

@@ -16,7 +16,7 @@ using std::chrono::seconds;
 class Sick {
  public:
   explicit Sick(Outcome cause, Duration hang_after = kHangAfter) {
-    record.balancer.hang_after = hang_after;
+    record.balancer.pauses.hang_after = hang_after;
     requests.judged(cause, now);
   }
   Pending look(bool runs, Duration later = seconds(1)) {
