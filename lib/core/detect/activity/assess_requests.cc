@@ -68,8 +68,7 @@ bool is_overdue(const WorkRecord& record) {
   if (!pauses.measured) return false;
   if (std::max(record.balancer.polled_at, record.counters.responded_at()) > pauses.measured->at)
     return record.assessment.requests.overdue;
-  if (pauses.measured->pause > 0 && pauses.in_all >= seconds_in(pauses.hang_after))
-    return true;
+  if (pauses.measured->pause > 0 && pauses.in_all >= seconds_in(pauses.hang_after)) return true;
   return !record.prepares() && is_work_due(record, *pauses.measured);
 }
 
