@@ -48,7 +48,9 @@ void ClientRecord::check() {
   const Instant now = play_.clock.now();
   const auto is_critical = [](const auto& one) { return one.second == core::Severity::Critical; };
   service_.is_told = service_.is_told || std::ranges::any_of(alerts_, is_critical);
-  if (!service_.is_told && (now >= service_.due || waits_too_long()))
+  // The requests for a dead model have waited at their node, with a warning, until its restart.
+  const bool is_warned = play_.scenario.fault == Fault::DeadModel && !alerts_.empty();
+  if (!service_.is_told && (now >= service_.due || (waits_too_long() && !is_warned)))
     play_.violate("told: the clients get nothing, and no critical alert is sent");
   for (auto& [model, spell] : models_) {
     spell.is_told = spell.is_told || !alerts_.empty();

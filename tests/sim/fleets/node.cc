@@ -2,6 +2,7 @@
 #include "tests/sim/fleets/node.h"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "tests/sim/fleets/wire.h"
@@ -93,7 +94,12 @@ void Node::count_attempt(const Request& request) {
                   request_name(request));
   const bool never_pauses =
       scenario_.look_alike == LookAlike::SilentCall || scenario_.look_alike == LookAlike::LongQueue;
-  const bool is_needless = last.node == index_ || (never_pauses && last.has_begun);
+  // A copy beside an attempt at another node is a race, also if an earlier copy ran here.
+  const bool is_race =
+      std::reduce(fate.connections.begin(), fate.connections.end()) > fate.connections.at(index_);
+  // The gateway learns that the engine has begun only from the first token.
+  const bool has_begun = last.begun_at && now - *last.begun_at >= seconds(2);
+  const bool is_needless = (last.node == index_ && !is_race) || (never_pauses && has_begun);
   if (scenario_.fault == Fault::None && now - last.at >= kLongWait && is_needless)
     play_.violate("no harm: a request that was not dropped is sent again: " +
                   request_name(request));

@@ -273,7 +273,7 @@ void Node::begin_job(Job& job) {
   job.held = job.found = prefixes_.acquire(request);
   job.unread -= job.held;
   if (!request.is_of_user()) return;
-  play_.fates[request.id].newest.has_begun = true;
+  play_.fates[request.id].newest.begun_at = play_.clock.now();
   play_.tally.computed += scenario_.cost(job.held, 0);
   if (!request.previous || std::exchange(play_.fates[request.id].was_read, true)) return;
   const std::uint32_t repeated = scenario_.repeated(request);

@@ -179,6 +179,9 @@ std::optional<RepairTimes::Limit> RepairTimes::limit_of_exit(const Node& node) c
   const Instant unseen = play_.scenario.sees_processes ? seconds(0) : seconds(65);
   if (node.starts() == 0)
     return Limit{"a crash", kReactsWithin + (several_failed() ? unseen : seconds(0))};
+  // The rule `back_off`: after starts that have served, the pause is one step longer.
+  if (play_.scenario.has_fatal_request())
+    return Limit{"a repeated crash", unseen + std::min(2 * doubled, longest) + kReactsWithin};
   return Limit{"a failed start", unseen + std::min(doubled, longest) + kReactsWithin};
 }
 
