@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,15 +23,27 @@ struct Fault {
   };
   std::string server;
   Is is = Is::Stall;
-  Time found;  // a request that came later did not cause it
-  Time onset;  // the crash, or the last sign of work before a hang
+  Time found;                     // a request that came later did not cause it
+  Time onset;                     // the crash, or the last sign of work before a hang
+  std::optional<Time> crashed{};  // when its process was found ended, unless it had hung before
 };
 
 using Faults = std::vector<std::shared_ptr<const Fault>>;
 
+/// Servers that crash at the same moment share a cause, such as their GPU, and count as one. A
+/// fatal request reaches its second server later than its first.
 inline std::size_t deaths_in(const Faults& faults) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(faults, [](const auto& one) { return one->is == Fault::Is::Death; }));
+  constexpr Duration kTogetherWithin = std::chrono::milliseconds(250);
+  std::size_t deaths = 0;
+  std::optional<Time> previous;
+  for (const auto& one : faults) {
+    if (one->is != Fault::Is::Death) continue;
+    const bool is_same =
+        previous && one->crashed && std::chrono::abs(*one->crashed - *previous) <= kTogetherWithin;
+    if (!is_same) ++deaths;
+    previous = one->crashed;
+  }
+  return deaths;
 }
 
 inline bool has_stall_or_death(const Faults& faults) {

@@ -164,8 +164,8 @@ void CanarySpeed::time_tokens(Node& node, Sample sample, const NodeConditions& c
   const bool passed = sample.outcome == Outcome::Pass;
   const auto load = conditions.load(steps.span);
   const Duration alone = conditions.alone_for(steps.span, !steps.are_tokens);
-  // Beside other requests, a timeout or a whole time may show only a long prompt or a queue.
   const Timing whole = timing_of(sample);
+  // Beside other requests, a timeout or a whole time may show only a long prompt or a queue.
   const bool shows_speed = steps.are_tokens
                                ? passed || sample.outcome == Outcome::Timeout
                                : whole.complete && load == 0.0 && !conditions.had_users(steps.span);

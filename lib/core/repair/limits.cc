@@ -228,7 +228,10 @@ void guard_mistakes(const State& state, const ServiceSpec& service, const std::s
     holds.push_back({Rule::LastNode, name + " is the last node in service"});
     return;
   }
-  if (silent && node.verdict_at + kVerdictsWithin > state.now && most_are_late(state, service)) {
+  const bool may_be_busy =
+      silent && (state.level < kGateAssessment || !is_hung(state, service, name));
+  if (may_be_busy && node.verdict_at + kVerdictsWithin > state.now &&
+      most_are_late(state, service)) {
     holds.push_back(
         {Rule::MostAreLate,
          "most nodes of " + service.name + " are late: the verdicts on the others come first",

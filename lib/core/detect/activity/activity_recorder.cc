@@ -87,10 +87,13 @@ ActivityNeeds ActivityRecorder::needs_of_wait() {
                      last().work_reported || life().work.since() < now;
   const bool part_waits =
       record_->balancer.open.has_waiting_part(now) || !record_->elsewhere.waiting_parts().empty();
-  // A stall counts from the first reading that shows it. A local request that pauses calls for that
-  // reading at once, but this host does not see those of another gateway pause.
+  // A stall counts from the first reading that shows it. A local stream that pauses calls for that
+  // reading at once, unless a prompt may explain the pause. No other request does.
+  const Progress::Waits& due = record_->balancer.progress.waits();
+  const bool sees_pause =
+      !record_->elsewhere.are_used() && due.next_token != kNever && due.first_token == kNever;
   const CounterRecord& counters = node_.counters();
-  const bool may_miss_stall = record_->elsewhere.are_used() && counters.newest().requests() > 0 &&
+  const bool may_miss_stall = !sees_pause && counters.newest().requests() > 0 &&
                               !node_.counters_stand() && counters.steps.is_fresh(now) &&
                               now - counters.probed_at() >= std::chrono::milliseconds(1500);
   return {.canary = life().work.take_canary_request(),

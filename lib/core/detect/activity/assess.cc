@@ -91,13 +91,15 @@ std::optional<AppliedLimit> allowed_rest(const ProcessSigns& node, Duration hang
 }
 
 /// Since when work has waited that the processes would certainly do at once; kNever: none does.
-Time certain_work_since(const ProcessSigns& node) {
+Time certain_work_since(const WorkRecord& record) {
+  const ProcessSigns node(record);
   if (node.is_stopped()) return node.life().wait.since;
   const bool is_silent = node.health().is_silent && !node.usage().gpu_rests();
-  const bool has_busy_slot = node.counters_stand() && node.counters().steps.has_slots() &&
-                             node.counters().has_certain_work();
+  // Gauges may be stale, but not if a canary has timed out or found the queue full.
+  const bool is_counted = node.counters_stand() && node.counters().has_certain_work() &&
+                          (node.counters().steps.has_slots() || record.probes.canary_timed_out);
   return std::min({node.life().work.since(), is_silent ? node.health().fails_since : kNever,
-                   has_busy_slot ? node.counters().still_since() : kNever});
+                   is_counted ? node.counters().still_since() : kNever});
 }
 
 /// Work waits at processes that are idle or stopped.
@@ -107,7 +109,7 @@ Limit limit_of_rest(const WorkRecord& record, std::optional<AppliedLimit> allowe
   const ProcessRecord::Life& life = node.life();
   const Time now = node.last().at;
   Time rests_since = std::max(now - node.rests_for(), life.progress_at);
-  Time waits_since = certain_work_since(node);
+  Time waits_since = certain_work_since(record);
   const bool was_hung = record.assessment.hangs_by(Evidence::Rest);
   if (was_hung && now - rests_since >= allowed->length &&
       now - life.waited_at < WaitingWork::kEndsAfter)

@@ -12,8 +12,11 @@ void WaitingWork::take(const ProcessSample& sample, Duration rests_for, bool is_
 
   const bool odd = sample.stopped_cpu || sample.requests_run || sample.work_reported || work;
   track_since(suspect_since_, is_engine && rests_for >= kSuspectAfter && odd, sample.at);
-  if (suspect_since_ > sample.at - kSuspectAfter || sample.canary_waits || sample.at < next_canary_)
-    return;
+  // Another host reports its users' wait only after a while, but with its beginning.
+  const bool has_lasted = suspect_since_ <= sample.at - kSuspectAfter ||
+                          (is_suspect() && rests_for >= 2 * kSuspectAfter &&
+                           sample.work.waits_since <= sample.at - kCountsAfter);
+  if (!has_lasted || sample.canary_waits || sample.at < next_canary_) return;
   next_canary_ = sample.at + kCanaryGap;
   wants_canary_ = true;
 }

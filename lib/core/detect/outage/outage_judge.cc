@@ -96,6 +96,13 @@ bool is_hopeless_at(const WorkRecord& node, Time now) {
   return overdue >= (is_idle || node.is_stuck() ? kOutageMinute : node.balancer.hang_after);
 }
 
+/// Its processes compile or load. Beside a GPU that cannot be read, a stuck load shows only in
+/// that the CPU rests, and the canary finds no model.
+bool gets_ready(const WorkRecord& node) {
+  return node.prepares() || (node.balancer.pauses.unloaded_at > silent_since(node) &&
+                             node.assessment.report.signs.contains(ActivitySign::CpuRests));
+}
+
 /// Clients may give up behind one long response, or cancel a batch together.
 bool may_excuse_giving_up(const WorkRecord& node) {
   constexpr Duration kTogetherWithin = std::chrono::seconds(5);
@@ -125,7 +132,7 @@ void OutageJudge::Tally::add_still(const WorkRecord& node, bool at_gateway, bool
   const bool waits_in_vain = is_hopeless_at(node, now);
   is_hopeless = is_hopeless || waits_in_vain;
   const bool fails = waits_in_vain || fails_waiting_requests(node, at_gateway, now);
-  const bool holds_all_up = node.prepares() && silence >= kOutageMinute && served == 0;
+  const bool holds_all_up = gets_ready(node) && silence >= kOutageMinute && served == 0;
   if (holds_all_up || fails) {
     still += std::min(node.waiting(), std::int64_t(node.balancer.progress.waits().lasting));
     if (served == 0) still += node.elsewhere.waiting();

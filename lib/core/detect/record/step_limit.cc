@@ -19,10 +19,12 @@ void StepLimit::canary(const Sample& sample) {
   if (!step_.model || sample.cached) return;
   speed_.prompts.canary(sample);
   const Duration first = reading_in<Duration>(sample.readings, "ttft").value_or(sample.latency);
+  if (first == Duration{0}) return;  // it only loaded its model
   const Duration next = step_time_in(sample.readings).value_or(first);
+  const bool has_tokens = sample.readings.contains("ttft");
   // Tokens that follow each other sooner may have come through a buffer.
   constexpr Duration kTokenMin = std::chrono::milliseconds(5);
-  speed_.canaries.push_back({first, next < kTokenMin ? first : next});
+  speed_.canaries.push_back({first, next < kTokenMin ? first : next, has_tokens});
   if (speed_.canaries.size() > kCanariesKept) speed_.canaries.pop_front();
 }
 
@@ -69,7 +71,11 @@ std::optional<Duration> StepLimit::estimated() const {
   // One token takes seconds at most, and observed() has such steps.
   if (step_.from_slots && step_.prompt_tokens == 0) return Duration{0};
   if (speed_.canaries.empty()) return std::nullopt;
-  if (!step_.from_slots) return in_duration(speed_.prompts.explains(std::nullopt, has_memory_));
+  if (!step_.from_slots) {
+    // Without tokens, as for embeddings, nothing tells the prompt's time from that of any step.
+    const bool has_tokens = speed_.canaries.back().has_tokens;
+    return in_duration(speed_.prompts.explains(std::nullopt, has_memory_ && has_tokens));
+  }
   // A late first token may have waited in a queue. No token is read slower than one is written.
   const auto quickest = std::ranges::min(speed_.canaries, {}, &CanaryTimes::first_token);
   const auto slowest = std::ranges::max(speed_.canaries, {}, &CanaryTimes::next_token);

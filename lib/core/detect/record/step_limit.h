@@ -68,6 +68,7 @@ class StepLimit {
   };
   struct CanaryTimes {
     Duration first_token, next_token;
+    bool has_tokens = false;
   };
   struct Speed {
     PromptTime prompts;                // for an engine without slots

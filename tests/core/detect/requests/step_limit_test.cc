@@ -47,7 +47,7 @@ class Steps : public ::testing::Test {
       sample.step.may_prepare = may_prepare(sample.step, users, multimodal, 1);
       if (readable) progress = signals.outcome("chat", kProgress, sample, Outcome::Pass);
       host.at = now;
-      host.cpu += seconds(1);
+      host.cpu += cpu;
       sample.processes = {host};
       sample.host.life = life;
       signals.processes("chat", sample);
@@ -59,6 +59,7 @@ class Steps : public ::testing::Test {
   std::optional<Slot> slot = Slot{.read = 0};
   Values metrics;
   ProcessSample host{.gpu = GpuUse::NoGpu, .is_engine = true, .port_open = true};
+  Duration cpu = seconds(1);  // in each second
   UsersSay users;
   std::uint64_t life = 1, model = 0;
   bool silent = false, readable = true, multimodal = false;
@@ -186,6 +187,37 @@ TEST_F(Steps, AGaugeIsWorkOnlyOnceACanaryTimesOut) {
   canary(Outcome::Timeout);
   canary(Outcome::Full);
   EXPECT_EQ(hung_within(1), 0);
+}
+
+TEST_F(Steps, AnIdleEngineWhoseQueueIsFullHangsAfter20Seconds) {
+  slot.reset();
+  metrics = {{kHeartbeat, 7.0}, {kRunning, 1.0}, {kMemory, 0.1}};
+  learn(milliseconds(30));
+  host.has_details = true;
+  cpu = milliseconds(1);
+  EXPECT_EQ(hung_within(30), kNot) << "its gauges may be stale";
+  canary(Outcome::Full);
+  EXPECT_EQ(hung_within(1), 0);
+}
+
+TEST_F(Steps, AllOfACanaryWithoutTokensMayBeTheTimeOfItsPrompt) {
+  slot.reset();
+  metrics = {{kHeartbeat, 7.0}, {kRunning, 1.0}, {kMemory, 0.1}};
+  hung_within(1);
+  const Sample embedding{
+      .node = "a", .outcome = Outcome::Pass, .at = now, .latency = milliseconds(200)};
+  signals.outcome("chat", kCanary, embedding, Outcome::Pass);
+  canary(Outcome::Timeout);
+  EXPECT_EQ(hung_within(120), kNot);
+  EXPECT_EQ(signals.limit("a"), (AppliedLimit{HangLimit::Steps, seconds(160)}));
+}
+
+TEST_F(Steps, ACanaryThatOnlyLoadedItsModelShowsNoSpeed) {
+  learn(milliseconds(200));
+  signals.outcome("chat", kCanary, {.node = "a", .outcome = Outcome::Pass, .at = now},
+                  Outcome::Pass);
+  slot = kReading;
+  EXPECT_EQ(hung_within(600), 205);
 }
 
 TEST_F(Steps, ASlowEngineWithoutSlotsGetsMoreThanTwoMinutesForItsFirstBatch) {
