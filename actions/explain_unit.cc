@@ -39,7 +39,8 @@ static_assert(kLogBytesMax + kProcessBytesMax + kMetricsBytesMax + kKernelBytesM
               core::kAnswerBytesMax);
 constexpr std::size_t kPageBytesMax = std::size_t{4} * 1024 * 1024;
 constexpr std::size_t kFaultsMax = 10;  // lines of the kernel
-constexpr core::Duration kMetricsWithin = std::chrono::seconds(3);
+/// The restart waits for this, and a hung engine may never respond.
+constexpr core::Duration kMetricsWithin = std::chrono::milliseconds(500);
 /// A driver that hangs lets nvidia-smi wait for ever.
 constexpr core::Duration kToolsWithin = std::chrono::seconds(5);
 

@@ -87,14 +87,16 @@ ActivityNeeds ActivityRecorder::needs_of_wait() {
                      last().work_reported || life().work.since() < now;
   const bool part_waits =
       record_->balancer.open.has_waiting_part(now) || !record_->elsewhere.waiting_parts().empty();
-  // A stall counts from the first reading that shows it. A local stream that pauses calls for that
-  // reading at once, unless a prompt may explain the pause. No other request does.
-  const Progress::Waits& due = record_->balancer.progress.waits();
-  const bool sees_pause =
-      !record_->elsewhere.are_used() && due.next_token != kNever && due.first_token == kNever;
+  // A stall counts from the first reading that shows it, so work that shows no progress at this
+  // host calls for one. The last reading may be from before that work came.
+  constexpr Duration kPause = std::chrono::seconds(1);
+  const Progress& requests = record_->balancer.progress;
   const CounterRecord& counters = node_.counters();
-  const bool may_miss_stall = !sees_pause && counters.newest().requests() > 0 &&
-                              !node_.counters_stand() && counters.steps.is_fresh(now) &&
+  const bool has_work =
+      counters.newest().requests() > 0 || requests.waits().open_since <= now - kPause;
+  const bool is_seen = !record_->elsewhere.are_used() && now - requests.newest().served < kPause;
+  const bool may_miss_stall = has_work && !is_seen && !node_.counters_stand() &&
+                              counters.steps.is_fresh(now) &&
                               now - counters.probed_at() >= std::chrono::milliseconds(1500);
   return {.canary = life().work.take_canary_request(),
           .counters = is_due || may_miss_stall,
