@@ -1,5 +1,7 @@
 // What `fettle incidents` prints.
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <sstream>
 
 #include "base/text.h"
@@ -69,18 +71,28 @@ void print_head(const ordered_json& incident) {
 
 }  // namespace
 
+/// An incident has a row for each of its faults. The newest fault of all comes first.
 void print_incidents(const ordered_json& answer) {
-  Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
+  std::multimap<std::string, std::vector<std::string>, std::greater<>> rows;  // by time
   for (const ordered_json& one : answer["incidents"]) {
     if (!one.value("part_of", ordered_json()).is_null()) continue;
     // The reason of a record of diversions says it already.
     const std::string would = cell(one["node"]) == "-" ? "" : would_have_been(one);
-    table.row({cell(one["id"]), subject_of(one), coloured(cell(one["verdict"])),
-               time_cell(one["detected_at"]), duration_cell(one["mttd_ms"]),
-               duration_cell(one["mttr_ms"]), state_of(one),
-               cell(one["reason"]) + (would.empty() ? "" : "; would have been " + would)});
+    for (const ordered_json& fault : one.value("faults", ordered_json::array({one}))) {
+      rows.emplace(
+          cell(fault["detected_at"]),
+          std::vector{cell(one["id"]), subject_of(one), coloured(cell(fault["verdict"])),
+                      time_cell(fault["detected_at"]), duration_cell(fault["mttd_ms"]),
+                      duration_cell(fault["mttr_ms"]),
+                      fault["resolved_at"].is_null() ? state_of(one) : "resolved",
+                      cell(fault["reason"]) + (would.empty() ? "" : "; would have been " + would)});
+    }
   }
+  Table table({"ID", "NODE", "VERDICT", "DETECTED", "MTTD", "MTTR", "STATE", "REASON"});
+  for (const auto& [at, row] : rows) table.row(row);
   table.print();
+  if (const ordered_json next = answer.value("next_before", ordered_json()); !next.is_null())
+    line("There are older ones: add --before " + cell(next));
 }
 
 std::string saves_text(const ordered_json& incident) {

@@ -46,6 +46,21 @@ static void add_requests(CLI::App& app, Chosen& chosen) {
   });
 }
 
+/// Each option that is given becomes a part of `query`, which the server checks.
+static void add_incident_filters(CLI::App& command, const std::shared_ptr<std::string>& query) {
+  const auto add = [&](const std::string& key, const char* type, const char* help) {
+    const auto take = [query, key](const std::string& value) {
+      *query += (query->empty() ? "?" : "&") + key + "=" + fettle::url_part(value);
+    };
+    command.add_option_function<std::string>("--" + key, take, help)
+        ->type_name(type)
+        ->excludes(command.get_option("id"));
+  };
+  add("since", "DURATION", "only the faults of this time, such as 7d");
+  add("limit", "N", "at most so many incidents");
+  add("before", "ID", "only those with a lower ID");
+}
+
 void add_views(CLI::App& app, Chosen& chosen) {
   auto* status = app.add_subcommand("status", "show whether users are served");
   add_verbose(*status, chosen, "also show each node, the members and the spec's revision");
@@ -67,24 +82,28 @@ void add_views(CLI::App& app, Chosen& chosen) {
     chosen.act = [&] { return cli::show(chosen.common, "/v1/members", cli::print_members); };
   });
   using Print = void (*)(const nlohmann::ordered_json&);
+  const auto query = std::make_shared<std::string>();  // of the list
   const auto list = [&](const char* verb, const char* help, Print all, Print one) {
     auto* command = app.add_subcommand(verb, help);
     command->add_option("id", chosen.id, "only this one, in full")
         ->type_name(std::string_view(verb) == "nodes" ? "NODE" : "ID");
-    command->callback([&chosen, verb, all, one] {
+    command->callback([&chosen, verb, all, one, query] {
       if (std::string_view(verb) == "nodes") chosen.takes(chosen.id, Takes::NodeFilter);
-      chosen.act = [&chosen, verb, all, one] {
+      chosen.act = [&chosen, verb, all, one, query] {
         const std::string path = std::string("/v1/") + verb;
         if (chosen.common.format == cli::Format::Markdown) {
           return cli::post_mortem(chosen.common, chosen.id);
         }
-        if (chosen.id.empty()) return cli::show(chosen.common, path, all);
+        if (chosen.id.empty()) return cli::show(chosen.common, path + *query, all);
         return cli::show(chosen.common, path + "/" + fettle::url_part(chosen.id), one);
       };
     });
+    return command;
   };
   list("nodes", "list nodes: verdict and traffic", cli::print_nodes, cli::print_node);
-  list("incidents", "list incidents, newest first", cli::print_incidents, cli::print_incident);
+  add_incident_filters(
+      *list("incidents", "list incidents, newest first", cli::print_incidents, cli::print_incident),
+      query);
   list("runs", "list playbook runs, newest first", cli::print_runs, cli::print_run);
   add_requests(app, chosen);
 

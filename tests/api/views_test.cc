@@ -119,6 +119,39 @@ TEST(Views, NoLeaderAndAnUnknownRoundTripAreNull) {
   EXPECT_TRUE(shown["cluster"]["members"][0]["rtt_ms"].is_null());
 }
 
+TEST(Views, IncidentsArePagedAndFilteredByTheTimesOfTheirFaults) {
+  constexpr std::int64_t kHour = 3'600'000;
+  core::State state;
+  state.wall = kExampleTime;
+  const auto hours_ago = [](int hours) { return core::WallTime{kExampleTime.ms - hours * kHour}; };
+  for (const int id : {1, 2, 3}) {
+    core::Incident& incident = state.incidents[IncidentId(std::uint64_t(id))] = example_incident();
+    incident.id = IncidentId(std::uint64_t(id));
+    if (id < 3) incident.resolved_at = hours_ago(4 - id);
+  }
+  state.incidents.at(IncidentId{3}).earlier_faults = {
+      {.reason = "only another cause", .ended = hours_ago(5)},
+      {.reason = "no power", .ended = hours_ago(4), .times = {{.mttr_ms = 114'000}}}};
+  const auto listed = [&](const decltype(Question::query)& query) {
+    return incidents_view(state, {.query = query}).value();
+  };
+  const ordered_json newest = listed({{"limit", "2"}});
+  ASSERT_EQ(newest["incidents"].size(), 2U);
+  const ordered_json& faults = newest["incidents"][0]["faults"];
+  ASSERT_EQ(faults.size(), 2U);
+  EXPECT_EQ(faults[1]["reason"], "no power");
+  EXPECT_EQ(faults[1]["mttr_ms"], 114'000);
+  EXPECT_EQ(newest["next_before"], 2);
+  const ordered_json rest = listed({{"limit", "2"}, {"before", "2"}});
+  EXPECT_EQ(rest["incidents"].size(), 1U);
+  EXPECT_TRUE(rest["next_before"].is_null());
+  const ordered_json recent = listed({{"since", "150m"}});
+  EXPECT_EQ(recent["incidents"].size(), 2U);
+  EXPECT_EQ(recent["incidents"][0]["faults"].size(), 1U);
+  EXPECT_FALSE(incidents_view(state, {.query = {{"limit", "0"}}}));
+  EXPECT_FALSE(incidents_view(state, {.query = {{"since", "yesterday"}}}));
+}
+
 TEST(Views, AnIncidentHasTheDocumentedKeys) {
   const ordered_json shown = incident_view(example_incident());
   EXPECT_EQ(keys_of(shown),
@@ -129,7 +162,7 @@ TEST(Views, AnIncidentHasTheDocumentedKeys) {
                                       "resolved_at", "mttd_ms",        "mttr_ms",
                                       "runs",        "timeline",       "lost",
                                       "saved",       "earlier_faults", "would_have_been",
-                                      "diverted_at"}));
+                                      "diverted_at", "faults"}));
   EXPECT_EQ(keys_of(shown["votes"][0]),
             (std::vector<std::string>{"observer", "opinion", "outcome", "age_ms"}));
   EXPECT_EQ(keys_of(shown["timeline"][0]),

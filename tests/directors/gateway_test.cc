@@ -319,7 +319,10 @@ TEST(CrashWitness, ReportsOnlyTheCrashOfAKnownProcessAndGathersFurtherOnes) {
   meets("upgraded", false);
   meets("after a power cut", true);
   EXPECT_EQ(report_at({}), "");
+  EXPECT_EQ(witness.cut_before("chat", "upgraded"), 0U);
   meets("a", true);
+  EXPECT_EQ(witness.cut_before("chat", "a"), 3U);
+  EXPECT_EQ(witness.cut_before("chat", "upgraded"), 0U) << "a late reply";
   const std::string first = report_at({});
   EXPECT_TRUE(first.contains("about 3 requests")) << first;
   meets("b", true);

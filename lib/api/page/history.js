@@ -84,8 +84,18 @@ export function blocks({ details }, { node }) {
     .map(({ reason }) => h('p.blocked.warn', h('b', 'Blocked: '), prose(reason)))];
 }
 
+/** One row for each fault. The open ones come first, and then the newest. */
+function listedFaults(fleet) {
+  const rows = listedIncidents(fleet).flatMap((one) => (one.faults ?? [{}]).map((fault, index) =>
+    ({ ...one, ...fault, acknowledged: index === 0 ? one.acknowledged : null,
+      key: `${one.id} ${fault.detected_at}` })));
+  const over = rows.filter((one) => one.resolved_at);
+  return [...rows.filter((one) => !one.resolved_at),
+    ...over.sort((one, other) => Date.parse(other.detected_at) - Date.parse(one.detected_at))];
+}
+
 export function incidentsView({ fleet }) {
-  const list = table('Incidents', listedIncidents(fleet), {
+  const list = table('Incidents', listedFaults(fleet), {
     Incident: ({ id }) => link('incidents', id, `Incident ${id}`),
     State: (one) => [incidentBadge(one),
       one.acknowledged && h('small', `acknowledged by ${one.acknowledged.by}`)],

@@ -49,7 +49,7 @@ export function table(label, rows, columns) {
     (i === 0 ? h('th', { scope: 'row' }, cell(row)) : h('td', { 'data-title': title }, cell(row))));
   return h('table', { 'aria-label': label },
     h('thead', h('tr', Object.keys(columns).map((title) => h('th', { scope: 'col' }, title)))),
-    h('tbody', rows.map((row) => h('tr', { key: row.id ?? row.name }, cells(row)))));
+    h('tbody', rows.map((row) => h('tr', { key: row.key ?? row.id ?? row.name }, cells(row)))));
 }
 
 export function pager({ page, last, total, rows }, { view, query }) {

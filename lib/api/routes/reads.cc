@@ -109,7 +109,6 @@ Result<ordered_json> all_things(const Reading& reading, const std::string& kind)
   if (kind == "members") return group_view(snapshot);
   if (kind == "services") return ordered_json{{"services", services_view(state)}};
   if (kind == "nodes") return ordered_json{{"nodes", nodes_view(state)}};
-  if (kind == "incidents") return ordered_json{{"incidents", incidents_view(state)}};
   if (kind == "runs") return ordered_json{{"runs", runs_view(state)}};
   if (kind == "spec") {
     FETTLE_CHECK(check_shows_files(reading));
@@ -159,6 +158,7 @@ Result<ordered_json> view_of(const Question& question, const Reading& reading) {
                        [&](const std::string& node) { return unpack_results(question, node); });
   }
   const auto [kind, id, verb] = target_of(question.path);
+  if (!id && kind == "incidents") return incidents_view(state, question);
   if (!id) return all_things(reading, kind);
   if (verb.empty()) return one_thing(reading, kind, *id, question.whole);
   if (verb == "why") return why(reading, *id);

@@ -1,9 +1,12 @@
 // Incidents and runs as JSON: the views of what happened, and of what Fettle did.
 #include <nlohmann/json.hpp>
+#include <ranges>
 
+#include "api/request_text.h"
 #include "api/views/incident_story.h"
 #include "api/views/or_null.h"
 #include "api/views/views.h"
+#include "core/health/history.h"
 #include "core/paging/incident_summary.h"
 #include "core/repair/observe_mode.h"
 #include "spec/advised_commands.h"
@@ -19,6 +22,51 @@ ordered_json ids(const std::vector<RunId>& earlier, const std::vector<RunId>& ru
   for (const RunId id : earlier) list.push_back(id.value);
   for (const RunId id : runs) list.push_back(id.value);
   return list;
+}
+
+ordered_json fault_view(const core::EarlierFault::Times& times, const std::string& reason,
+                        const std::optional<core::WallTime>& resolved_at) {
+  return {{"verdict", to_string(times.verdict)},
+          {"reason", reason},
+          {"fault_at", to_string(times.fault_at)},
+          {"detected_at", to_string(times.detected_at)},
+          {"resolved_at", or_null(resolved_at)},
+          {"mttd_ms", times.detected_at.ms - times.fault_at.ms},
+          {"mttr_ms", resolved_at ? ordered_json(times.mttr_ms) : ordered_json()}};
+}
+
+/// The newest comes first.
+ordered_json faults_view(const core::Incident& incident) {
+  ordered_json list = ordered_json::array();
+  list.push_back(fault_view(
+      {incident.verdict, incident.fault_at, incident.detected_at, incident.mttr_ms.value_or(0)},
+      incident.reason, incident.resolved_at));
+  for (const core::EarlierFault& fault : incident.earlier_faults | std::views::reverse) {
+    if (fault.times) list.push_back(fault_view(*fault.times, fault.reason, fault.ended));
+  }
+  return list;
+}
+
+struct IncidentFilter {
+  core::WallTime since;  // it was open then or later
+  std::uint64_t before = UINT64_MAX;
+  std::uint64_t limit = UINT64_MAX;
+};
+
+Result<IncidentFilter> filter_of(const Question& question, core::WallTime now) {
+  IncidentFilter filter;
+  for (const auto& [key, text] : question.query) {
+    if (key == "since") {
+      const auto length = to_duration(text);
+      if (!length) return fail(Code::Invalid, "since is a duration, such as 7d");
+      filter.since = {std::max<std::int64_t>(now.ms - core::to_ms(*length), 0)};
+    } else if (key == "before" || key == "limit") {
+      const std::uint64_t number = to_number(text).value_or(0);
+      if (number == 0) return fail(Code::Invalid, key + " is a whole number from 1 on");
+      (key == "before" ? filter.before : filter.limit) = number;
+    }
+  }
+  return filter;
 }
 
 }  // namespace
@@ -75,7 +123,8 @@ ordered_json incident_view(const core::Incident& incident) {
             {"waited", incident.saved.waited}}},
           {"earlier_faults", std::move(earlier)},
           {"would_have_been", core::would_have_been(incident)},
-          {"diverted_at", or_null(incident.diverted_at)}};
+          {"diverted_at", or_null(incident.diverted_at)},
+          {"faults", faults_view(incident)}};
 }
 
 ordered_json part_of_view(const core::State& state, const core::Incident& incident) {
@@ -90,13 +139,27 @@ ordered_json summary_view(const core::State& state, const core::Incident& incide
           {"action", spec::with_engine_names(state.spec, summary.action)}};
 }
 
-ordered_json incidents_view(const core::State& state) {
+Result<ordered_json> incidents_view(const core::State& state, const Question& question) {
+  FETTLE_TRY(const IncidentFilter filter, filter_of(question, state.wall));
   ordered_json list = ordered_json::array();
+  ordered_json next;
   for (auto at = state.incidents.rbegin(); at != state.incidents.rend(); ++at) {
-    list.push_back(incident_view(at->second));
-    list.back()["part_of"] = part_of_view(state, at->second);
+    const core::Incident& incident = at->second;
+    if (incident.id.value >= filter.before) continue;
+    if (incident.resolved_at && *incident.resolved_at < filter.since) continue;
+    if (list.size() == filter.limit) {
+      next = list.back()["id"];
+      break;
+    }
+    ordered_json view = incident_view(incident);
+    view["part_of"] = part_of_view(state, incident);
+    auto& faults = view["faults"].get_ref<ordered_json::array_t&>();
+    std::erase_if(faults, [since = to_string(filter.since)](const ordered_json& fault) {
+      return !fault["resolved_at"].is_null() && fault["resolved_at"] < since;
+    });
+    list.push_back(std::move(view));
   }
-  return list;
+  return ordered_json{{"incidents", std::move(list)}, {"next_before", std::move(next)}};
 }
 
 namespace {

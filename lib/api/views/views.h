@@ -22,7 +22,8 @@ nlohmann::ordered_json node_view(const core::State& state, const std::string& na
 nlohmann::ordered_json why_view(const core::State& state, const std::string& name);
 nlohmann::ordered_json nodes_view(const core::State& state);
 nlohmann::ordered_json incident_view(const core::Incident& incident);
-nlohmann::ordered_json incidents_view(const core::State& state);
+/// The newest first, within the question's `since`, `before` and `limit`.
+Result<nlohmann::ordered_json> incidents_view(const core::State& state, const Question& question);
 nlohmann::ordered_json run_view(const core::Run& run);
 nlohmann::ordered_json runs_view(const core::State& state);
 /// For whom nobody is paged now, by a person's word.

@@ -214,7 +214,12 @@ bool Duties::hears(const command::ReportDirectors& report) {
   std::erase_if(news.views, [&](const auto& view) {
     return view.second.seen > engine_.state().applied;  // no host can know that yet
   });
-  for (auto& [service, asked] : news.asked) asked_[report.host][service] = asked;
+  for (const auto& [service, asked] : news.asked) {
+    // A new process counts from zero, so the last counts of the one before cannot wait.
+    const Asked before = std::exchange(asked_[report.host][service], asked);
+    if (before.process != 0 && before.process != asked.process)
+      hearing_.take(command::ReportDirectors{report.host, {}, {{service, before}}});
+  }
   news.asked.clear();
   news.replicas = new_replicas(engine_.state(), report);
   hearing_.take(news);

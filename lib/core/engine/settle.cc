@@ -22,6 +22,7 @@
 #include "core/paging/heartbeat.h"
 #include "core/paging/outbox.h"
 #include "core/paging/pages.h"
+#include "core/paging/run_notices.h"
 #include "core/paging/tales.h"
 #include "core/planned/drills.h"
 #include "core/planned/rollouts.h"
@@ -216,6 +217,7 @@ void settle(Applying& ap) {
   if (ap.bounds.proves) prove_rest(ap);
   const bool news = !ap.goes_on || !ap.changed.empty();
   tell_people(ap, news ? settled : std::set<std::string>{});
+  send_texts_left_over(ap);
   follow_up(ap);
   beat(ap);
   send_due_alerts(ap);

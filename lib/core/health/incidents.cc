@@ -50,10 +50,16 @@ void drop_old_incidents(Applying& ap) {
 void keep_earlier_fault(const State& state, Incident& incident) {
   if (state.level < kGateShortAlerts) return;
   auto& faults = incident.earlier_faults;
-  if (faults.size() >= kEarlierFaultsMax) faults.erase(faults.begin() + 1);
+  const bool keeps_times = state.level >= kGateTrueReports;
+  if (faults.size() >= (keeps_times ? kEarlierFaultsMax : kEarlierFaultsMaxBelowLevel8))
+    faults.erase(faults.begin() + 1);
   faults.push_back({incident.fault_class, incident.reason,
                     incident.reason_since.value_or(incident.fault_at),
                     incident.resolved_at.value_or(state.wall)});
+  if (keeps_times && incident.resolved_at) {
+    faults.back().times = {incident.verdict, incident.fault_at, incident.detected_at,
+                           incident.mttr_ms.value_or(0)};
+  }
   incident.reason_since = state.wall;
   incident.cause = Outcome::Pass;
 }
@@ -124,6 +130,16 @@ void date(const State& state, Incident& incident, const NodeState& node) {
   incident.fault_at = WallTime{now.ms - incident.mttd_ms};
 }
 
+/// A stall has proven to be a hang. Its host knows when that began, which probes may have seen late.
+void date_back(const State& state, Incident& incident, const NodeState& node) {
+  if (state.level < kGateTrueReports || node.cause != Outcome::NoProgress) return;
+  for (const Vote& vote : incident.votes) {
+    if (vote.opinion == Verdict::Down)
+      incident.fault_at = std::min(incident.fault_at, WallTime{state.wall.ms - vote.age_ms});
+  }
+  incident.mttd_ms = incident.detected_at.ms - incident.fault_at.ms;
+}
+
 /// The incident that a fault now continues, or null. What somebody does on purpose is no part of a
 /// real fault, nor the other way round.
 Incident* to_continue(State& state, std::optional<IncidentId> last, bool planned) {
@@ -135,8 +151,9 @@ Incident* to_continue(State& state, std::optional<IncidentId> last, bool planned
 
 /// Its runs were for the fault before: what is to be done is decided anew.
 void reopen(const Applying& ap, Incident& incident) {
-  // An outage that had ended in part has kept its fault then.
-  if (!incident.node.empty() || incident.verdict == Verdict::Down) {
+  // An outage that had ended in part has kept its cause then, but not its times.
+  if (!incident.node.empty() || incident.verdict == Verdict::Down ||
+      ap.state.level >= kGateTrueReports) {
     keep_earlier_fault(ap.state, incident);
   }
   auto& earlier = incident.earlier_runs;
@@ -182,10 +199,12 @@ std::optional<WallTime> diverted_since(const State& state, const std::string& na
   return found->second.since;
 }
 
-/// The node fails in the same way soon after its incident was resolved.
+/// The node fails in the same way soon after its incident was resolved. From kGateTrueReports on
+/// that is a fault of its own too, since the node has served in between.
 bool only_seemed_over(const State& state, const Incident& last, const NodeState& node) {
   constexpr std::int64_t kSameFaultMs = 60'000;
-  return last.resolved_at && state.wall.ms - last.resolved_at->ms < kSameFaultMs &&
+  return state.level < kGateTrueReports && last.resolved_at &&
+         state.wall.ms - last.resolved_at->ms < kSameFaultMs &&
          !is_other_fault(last.cause, node.cause);
 }
 
@@ -334,6 +353,7 @@ void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
   }
   Incident& incident = ap.state.incidents.at(*node.incident);
   if (is_bad(node.verdict)) describe(ap, incident, node);
+  if (node.verdict == Verdict::Down) date_back(ap.state, incident, node);
   count_fall(ap.state, incident, node, before);
   note(ap, incident.id, "verdict.changed",
        std::string(to_string(before)) + " to " + std::string(to_string(node.verdict)) +

@@ -121,6 +121,9 @@ void begin(Applying& ap, const ServiceSpec& service, NodeState& node, std::uint6
   NodeStart& start = node.start;
   // A supervisor may replace a failed start before its end is reported.
   const bool follows_failure = start.turn_until.ns != 0 && !start.ordered;
+  // No verdict has seen the end of the process before, as when Fettle was stopped with it.
+  if (ap.state.level >= kGateTrueReports && start.life != 0 && node.verdict == Verdict::Healthy)
+    node.since = ap.state.wall;
   start.phase = Phase::New;
   start.life = life;
   start.began = ap.state.now;

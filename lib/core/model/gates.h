@@ -208,5 +208,8 @@ inline constexpr std::uint32_t kGateAwaitedReply = 8;
 /// A node's own host assesses its progress, and the cluster derives no hang beside that
 /// (model/assessment.h).
 inline constexpr std::uint32_t kGateAssessment = 8;
+/// Each fault of an incident keeps its own times (EarlierFault::times). A playbook's text is always
+/// sent, and its failure alerts (paging/run_notices.h).
+inline constexpr std::uint32_t kGateTrueReports = 8;
 
 }  // namespace fettle::core

@@ -8,6 +8,7 @@
 #include "core/health/serving.h"
 #include "core/paging/alert_task.h"
 #include "core/paging/user_text.h"
+#include "core/state/report_codec.h"
 
 namespace fettle::core {
 namespace alert_title {
@@ -48,14 +49,27 @@ std::string state_of_fleet(const State& state, const AlertSubject& subject) {
   return down == 1 ? "has lost a node" : "has a faulty node";
 }
 
+/// A trouble's incident is filed under Fettle itself, whichever service it is about.
+std::string service_of(const State& state, const Concern& about) {
+  if (state.nodes.contains(about.node)) return state.nodes.at(about.node).service;
+  return about.trouble == Trouble::Slow ? service_part_of(about).service : about.service;
+}
+
+/// Of a message that is about no page, such as a playbook's.
+std::string service_of(const State& state, const Alert& alert) {
+  if (!alert.page && !alert.runs.empty() && state.runs.contains(alert.runs.front()))
+    return state.runs.at(alert.runs.front()).service;
+  const bool has_incident =
+      !alert.incidents.empty() && state.incidents.contains(alert.incidents.front());
+  return has_incident ? state.incidents.at(alert.incidents.front()).service : "";
+}
+
 std::string headline_of_trouble(const State& state, const Incident& incident) {
   const auto found = std::ranges::find(state.troubles, incident.id,
                                        [](const auto& trouble) { return trouble.second; });
   if (found == state.troubles.end()) return name_of(state, incident.service) + " has a problem";
   const Concern& about = found->first;
-  const bool has_node = state.nodes.contains(about.node);
-  const std::string name =
-      name_of(state, has_node ? state.nodes.at(about.node).service : about.service);
+  const std::string name = name_of(state, service_of(state, about));
   switch (about.trouble) {
     case Trouble::Member:
       return "Host " + beginning(about.host, kSubjectBytesMax) + " is lost";
@@ -64,6 +78,9 @@ std::string headline_of_trouble(const State& state, const Incident& incident) {
       return name + " has a problem at its load balancer";
     case Trouble::Losses:
       return name + " is losing some requests";
+    case Trouble::Slow:
+      return name + (only_node_of(state, service_of(state, about)) != nullptr ? " is slow"
+                                                                              : " has a slow node");
     default:
       return name + " has a problem";
   }
@@ -93,10 +110,7 @@ std::string headline_of(const State& state, const AlertSubject& subject) {
 std::string title_of(const State& state, const Alert& alert) {
   using namespace alert_title;
   if (!alert.title.empty()) return alert.title;
-  const auto first = alert.incidents.empty() ? state.incidents.end()
-                                             : state.incidents.find(alert.incidents.front());
-  std::string headline =
-      name_of(state, first == state.incidents.end() ? "" : first->second.service);
+  std::string headline = name_of(state, service_of(state, alert));
   if (alert.status == AlertStatus::Resolved) return headline + ": resolved";
   if (alert.severity == Severity::Info) return headline + ": for your information";
   AlertTask task = AlertTask::None;

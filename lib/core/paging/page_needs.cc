@@ -10,6 +10,7 @@
 #include "core/health/serving.h"
 #include "core/health/verdicts.h"
 #include "core/paging/planned_grace.h"
+#include "core/paging/run_notices.h"
 #include "core/repair/menders.h"
 #include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
@@ -60,6 +61,8 @@ Need need_of_node(const State& state, const Incident& incident) {
   if (need.starting) need.at = std::max(need.at, node.start_until);
   if (state.level >= kGatePromptPlaybooks && is_bad(node.verdict) &&
       awaits_approval(state, incident))
+    need.at = std::min(need.at, state.now);
+  if (state.level >= kGateTrueReports && has_new_text(state, incident))
     need.at = std::min(need.at, state.now);
   return need;
 }

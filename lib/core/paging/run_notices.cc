@@ -66,10 +66,37 @@ void each_text(const State& state, const Incident& incident, Use use) {
   }
 }
 
+/// Sends the text of that step as a message of its own.
+Status send_alone(Applying& ap, Run& run, std::size_t number) {
+  const StepSpec& step = playbook_of(ap.state, run).steps[number];
+  const Incident* incident = incident_of(ap.state, run);
+  FETTLE_TRY(std::string text,
+             fill(text_option(step.input, "text"), lookup_in(run.bound), without_mentions));
+  Severity severity = Severity::Critical;
+  take_option(text_option(step.input, "severity"), severity);
+  Alert notice = notice_of(run, text_option(step.input, "receiver"), severity);
+  const std::string about = incident == nullptr ? "run-" + std::to_string(run.id.value)
+                                                : std::to_string(incident->id.value);
+  notice.key = ap.state.cluster + "/" + about + "/notice-" + std::to_string(run.id.value) + "-" +
+               step.id + "/" + message_number(ap.state, 1);
+  notice.text = std::move(text);
+  queue_alert(ap, std::move(notice));
+  run.steps[number].told = true;
+  return {};
+}
+
+/// Empty: nobody is told. Built-in repairs and planned work have alerts of their own.
+std::string receiver_of_failure(const State& state, const Run& run) {
+  const std::string& named = playbook_of(state, run).on_failure.notify;
+  const bool by_default = state.level >= kGateTrueReports && run.origin == Origin::File &&
+                          run.mode == Mode::Enforce && !run.planned && !is_quiet(state, run.node);
+  return named.empty() && by_default ? state.spec.route.receiver : named;
+}
+
 }  // namespace
 
 void tell_of_failure(Applying& ap, const Run& run) {
-  const std::string& receiver = playbook_of(ap.state, run).on_failure.notify;
+  const std::string receiver = receiver_of_failure(ap.state, run);
   if (receiver.empty()) return;
   const Incident* incident = incident_of(ap.state, run);
   const bool paged =
@@ -128,21 +155,29 @@ Result<std::string> send_notice(Applying& ap, Run& run) {
   const bool of_page = receiver == ap.state.spec.route.receiver;
   if (of_page &&
       (run.steps[run.step].told || (incident != nullptr && stands(ap.state, *incident)))) {
-    return "it stands on the page of the fault";
+    if (ap.state.level >= kGateTrueReports) ap.touched.insert(run.service);
+    return "it is sent with the fault's alert";
   }
-  FETTLE_TRY(std::string text,
-             fill(text_option(step.input, "text"), lookup_in(run.bound), without_mentions));
-  Severity severity = Severity::Critical;
-  take_option(text_option(step.input, "severity"), severity);
-  Alert notice = notice_of(run, receiver, severity);
-  const std::string about = incident == nullptr ? "run-" + std::to_string(run.id.value)
-                                                : std::to_string(incident->id.value);
-  notice.key = ap.state.cluster + "/" + about + "/notice-" + std::to_string(run.id.value) + "-" +
-               step.id + "/" + message_number(ap.state, 1);
-  notice.text = std::move(text);
-  queue_alert(ap, std::move(notice));
-  run.steps[run.step].told = true;
+  FETTLE_CHECK(send_alone(ap, run, run.step));
   return "queued for " + receiver;
+}
+
+void send_texts_left_over(Applying& ap) {
+  if (ap.state.level < kGateTrueReports) return;
+  std::vector<IncidentId> resolved;
+  for (const Effect& effect : ap.effects) {
+    const auto* happened = std::get_if<effect::Happened>(&effect);
+    if (happened != nullptr && happened->event.kind == "incident.resolved")
+      resolved.push_back(happened->event.incident.value());
+  }
+  for (const IncidentId id : resolved) {
+    if (!ap.state.incidents.contains(id)) continue;
+    each_text(ap.state, ap.state.incidents.at(id), [&](const Run& run, std::size_t step) {
+      if (run.steps[step].told || run.steps[step].state != StepState::Succeeded) return;
+      if (const Status sent = send_alone(ap, ap.state.runs.at(run.id), step); !sent)
+        note(ap, id, "alert.failed", sent.error().what);
+    });
+  }
 }
 
 std::vector<PlaybookText> texts_for_page(const State& state, const Incident& incident) {

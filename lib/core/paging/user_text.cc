@@ -124,7 +124,9 @@ std::string duration_sentence(const State& state, const Incident& incident,
     from = std::min(from, beginning_of_fault(*of_node));
   const WallTime to = incident.resolved_at.value_or(state.wall);
   const Duration length = std::chrono::milliseconds(to.ms - from.ms);
-  const bool exact = length < std::chrono::minutes(2);
+  // An operator must know which results to discard.
+  const bool exact = length < std::chrono::minutes(2) ||
+                     (of_node != nullptr ? *of_node : incident).cause == Outcome::Nonsense;
   return "The fault lasted " + in_words(length) + " (" + clock_time(from, state.wall, exact) +
          " to " + clock_time(to, state.wall, exact) + ")." +
          (crash_loop(incident) ? " It went down " + std::to_string(incident.falls) + " times."

@@ -131,9 +131,14 @@ void fields(Archive& ar, Tried& v) {
   ar(v.in_doubt, v.succeeded, v.left);
 }
 template <typename Archive>
+void fields(Archive& ar, EarlierFault::Times& v) {
+  ar(v.verdict, v.fault_at, v.detected_at, v.mttr_ms);
+}
+template <typename Archive>
 void fields(Archive& ar, EarlierFault& v) {
   ar(v.fault_class, v.began, v.ended);
   prose(ar, v.reason);
+  since(ar, kGateTrueReports, v.times);
 }
 template <typename Archive>
 void fields(Archive& ar, Incident& v) {

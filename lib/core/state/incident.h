@@ -66,13 +66,23 @@ void fields(Archive& ar, OwnRestarts& v) {
 
 /// A fault of an incident that another one has followed.
 struct EarlierFault {
+  /// What the incident showed when it was resolved.
+  struct Times {
+    Verdict verdict = Verdict::Down;
+    WallTime fault_at, detected_at;
+    std::int64_t mttr_ms = 0;
+  };
+
   FaultClass fault_class = FaultClass::Service;
   std::string reason;
   WallTime began;
   WallTime ended;  // it was resolved, or the next fault took its place
+  /// kGateTrueReports. Nothing: only the cause changed then, and the node was not well in between.
+  std::optional<Times> times{};
 };
 /// An incident keeps its first fault and the newest ones.
-inline constexpr std::size_t kEarlierFaultsMax = 10;
+inline constexpr std::size_t kEarlierFaultsMax = 100;
+inline constexpr std::size_t kEarlierFaultsMaxBelowLevel8 = 10;
 
 struct Incident {
   IncidentId id;

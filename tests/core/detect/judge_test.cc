@@ -81,6 +81,16 @@ Verdict grade_of(const std::optional<Opinion>& opinion, FaultClass fault_class) 
   return Verdict::Unknown;
 }
 
+TEST(Judge, NonsenseIsAsOldAsTheLastGoodResult) {
+  for (const Outcome outcome : {Outcome::Nonsense, Outcome::BadStatus}) {
+    Observer observer({http_probe()});
+    observer.sees_often(2, Outcome::Pass, "live");
+    observer.wait(seconds(30));
+    const Opinion opinion = observer.sees_often(3, outcome, "live").value();
+    EXPECT_EQ(opinion.classes.at(0).age > seconds(30), outcome == Outcome::Nonsense);
+  }
+}
+
 TEST(Judge, ABurstOfPassesDoesNotMakeANewProcessHealthy) {
   // While the old process ends, its probe may have nothing to see.
   for (const Outcome meanwhile : {Outcome::Exited, Outcome::Nothing}) {

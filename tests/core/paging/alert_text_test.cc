@@ -147,6 +147,11 @@ TEST(EarlierFaults, KeepTheirReasonAndTimesWhenTheIncidentReopens) {
   EXPECT_EQ(now.earlier_faults[0].began, before.fault_at);
   EXPECT_EQ(now.earlier_faults[0].ended, before.resolved_at);
   State state = story.engine.state();
+  if (state.level >= kGateTrueReports) {
+    const EarlierFault::Times times = now.earlier_faults[0].times.value();
+    EXPECT_EQ(times.detected_at, before.detected_at);
+    EXPECT_EQ(times.mttr_ms, before.mttr_ms);
+  }
   state.incidents.at(now.id).lost.cut = 1;
   EXPECT_EQ(
       resolved_text(state, {now.id}, {}).text.contains("earlier faults, 1 response broke off"),
@@ -164,7 +169,7 @@ TEST(EarlierFaults, GiveTheirStartOnlyToTheSameFaultSoonAfter) {
   };
   const WallTime first = start_of(Outcome::Timeout);
   const IncidentId id = story.last_incident().id;
-  EXPECT_EQ(start_of(Outcome::Timeout), first);
+  EXPECT_EQ(start_of(Outcome::Timeout) == first, story.engine.state().level < kGateTrueReports);
   EXPECT_GT(start_of(Outcome::Refused).ms, first.ms + 40'000);
   EXPECT_EQ(story.last_incident().id, id);
 }
@@ -185,10 +190,13 @@ TEST(EarlierFaults, AreTheFirstAndTheNewest) {
   ToldStory story(three_nodes());
   fails_briefly(story, "a", Outcome::BadStatus);
   const std::string first = story.last_incident().reason;
-  for (std::size_t i = 0; i < 2 * kEarlierFaultsMax; ++i) {
+  const std::size_t kept = story.engine.state().level >= kGateTrueReports
+                               ? kEarlierFaultsMax
+                               : kEarlierFaultsMaxBelowLevel8;
+  for (std::size_t i = 0; i < kept + kEarlierFaultsMaxBelowLevel8; ++i) {
     fails_briefly(story, "a", i % 2 == 0 ? Outcome::Refused : Outcome::BadStatus);
   }
-  ASSERT_EQ(story.last_incident().earlier_faults.size(), kEarlierFaultsMax);
+  ASSERT_EQ(story.last_incident().earlier_faults.size(), kept);
   EXPECT_EQ(story.last_incident().earlier_faults[0].reason, first);
 }
 

@@ -369,6 +369,42 @@ TEST(PlaybookText, OfAFaultThatIsOverIsAMessageOfItsOwn) {
   EXPECT_EQ(story.heard[0].alert.text, "a was restarted");
 }
 
+TEST(PlaybookText, IsSentOnceHoweverSoonTheFaultEnds) {
+  if (EngineStory::level < kGateTrueReports) GTEST_SKIP();
+  for (const Duration down : {Duration{0}, Duration(seconds(20))}) {
+    ToldStory story = with_units({playbook("tell", {says_to_oncall("one", "Open a ticket")})});
+    story.dies("a");
+    story.live(down);
+    story.returns("a");
+    story.live(hours(1));
+    const auto has_text = [](const auto& heard) { return says(heard, "Open a ticket"); };
+    EXPECT_EQ(std::ranges::count_if(story.heard, has_text), 1) << PrintToString(story.heard);
+  }
+}
+
+TEST(PlaybookRun, AlertsIfItFailsAndNamesTheStepsThatItSkipped) {
+  if (EngineStory::level < kGateTrueReports) GTEST_SKIP();
+  PlaybookSpec failing = playbook("mend", {{.id = "restart", .action = kRestartUnit}});
+  ToldStory story = with_units({failing});
+  story.dies("a");
+  story.live(seconds(1));
+  story.ends(kRestartUnit, TaskState::Failed);
+  story.returns("a");
+  story.live(hours(1));
+  ASSERT_FALSE(story.heard.empty());
+  EXPECT_TRUE(says(story.heard[0], "mend")) << story.heard[0];
+
+  StepSpec never = says_to_oncall("never", "no");
+  never.when = "false";
+  ToldStory other = with_units({playbook("skips", {never})});
+  other.dies("a");
+  other.live(seconds(1));
+  const auto is_it = [](const auto& run) { return run.second.playbook == "skips"; };
+  const auto run = std::ranges::find_if(other.engine.state().runs, is_it);
+  ASSERT_NE(run, other.engine.state().runs.end());
+  EXPECT_EQ(run->second.reason, "it has ended, but `never` was skipped");
+}
+
 TEST(PlaybookText, OfPlannedWorkIsSentThoughThereIsNoIncident) {
   PlaybookSpec manual = playbook("hello", {says_to_oncall("tell", "${node.name} is next")});
   manual.trigger.verdict = Trigger::Manual;
