@@ -150,7 +150,7 @@ TEST_F(Slo, WhatPeopleHaveTakenOutHasNoFault) {
   EXPECT_EQ(fares().sum.faults, 0U);
 }
 
-TEST_F(Slo, AFaultThatOnlySeemedToBeOverIsOne) {
+TEST_F(Slo, AQuickRelapseIsAFaultOfItsOwn) {
   until(hours(1));
   story.all_say("a", Verdict::Down, Outcome::Refused);
   story.pass(minutes(1));
@@ -159,8 +159,8 @@ TEST_F(Slo, AFaultThatOnlySeemedToBeOverIsOne) {
   story.all_say("a", Verdict::Down, Outcome::Refused);
   story.pass(minutes(1));
   story.all_say("a", Verdict::Healthy);
-  EXPECT_EQ(fares().sum.faults, 1U);
-  EXPECT_EQ(fares().sum.mended_ms, 130'030U);
+  EXPECT_EQ(fares().sum.faults, 2U);
+  EXPECT_EQ(fares().sum.mended_ms, 120'060U) << "without the 10 s in which it was well";
 }
 
 TEST_F(Slo, PeopleHearOfABudgetThatBurns) {
