@@ -216,8 +216,8 @@ void settle(Applying& ap) {
   }
   if (ap.bounds.proves) prove_rest(ap);
   const bool news = !ap.goes_on || !ap.changed.empty();
+  send_left_over(ap);
   tell_people(ap, news ? settled : std::set<std::string>{});
-  send_texts_left_over(ap);
   follow_up(ap);
   beat(ap);
   send_due_alerts(ap);

@@ -1,6 +1,7 @@
 #include "core/paging/run_notices.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/text.h"
@@ -85,23 +86,18 @@ Status send_alone(Applying& ap, Run& run, std::size_t number) {
   return {};
 }
 
-/// Empty: nobody is told. Built-in repairs and planned work have alerts of their own.
-std::string receiver_of_failure(const State& state, const Run& run) {
-  const std::string& named = playbook_of(state, run).on_failure.notify;
-  const bool by_default = state.level >= kGateTrueReports && run.origin == Origin::File &&
-                          run.mode == Mode::Enforce && !run.planned && !is_quiet(state, run.node);
-  return named.empty() && by_default ? state.spec.route.receiver : named;
+/// A playbook that its trigger started has failed, and names no receiver for that. Built-in repairs
+/// and orders have alerts of their own.
+bool fails_untold(const State& state, const Run& run) {
+  const PlaybookSpec& playbook = playbook_of(state, run);
+  const bool is_triggered =
+      run.origin == Origin::File && playbook.trigger.verdict != Trigger::Manual;
+  return state.level >= kGateTrueReports && has_failed(run.state) && is_triggered &&
+         run.mode == Mode::Enforce && !run.planned && playbook.on_failure.notify.empty() &&
+         !state.spec.route.receiver.empty() && !is_quiet(state, run.node);
 }
 
-}  // namespace
-
-void tell_of_failure(Applying& ap, const Run& run) {
-  const std::string receiver = receiver_of_failure(ap.state, run);
-  if (receiver.empty()) return;
-  const Incident* incident = incident_of(ap.state, run);
-  const bool paged =
-      incident != nullptr && stands(ap.state, *incident) && is_peoples_turn(ap.state, *incident);
-  if (paged && receiver == ap.state.spec.route.receiver) return;
+void send_failure(Applying& ap, const Run& run, const std::string& receiver) {
   const std::string number = std::to_string(run.id.value);
   Alert notice = notice_of(run, receiver, Severity::Warning);
   notice.key = ap.state.cluster + "/run-" + number + "/failed/" + message_number(ap.state, 1);
@@ -115,6 +111,29 @@ void tell_of_failure(Applying& ap, const Run& run) {
   }
   notice.text = notice_text(std::move(notice.text));
   queue_alert(ap, std::move(notice));
+}
+
+/// Sends the newest failure of a playbook for the incident, unless that has had an alert.
+void send_untold_failure(Applying& ap, const Incident& incident) {
+  if (incident.page) return;
+  for (const RunId id : incident.runs | std::views::reverse) {
+    if (!ap.state.runs.contains(id) || !fails_untold(ap.state, ap.state.runs.at(id))) continue;
+    return send_failure(ap, ap.state.runs.at(id), ap.state.spec.route.receiver);
+  }
+}
+
+}  // namespace
+
+void tell_of_failure(Applying& ap, const Run& run) {
+  const Incident* incident = incident_of(ap.state, run);
+  const bool is_fault_open = incident != nullptr && !incident->resolved_at;
+  if (!is_fault_open && fails_untold(ap.state, run))
+    return send_failure(ap, run, ap.state.spec.route.receiver);
+  const std::string& receiver = playbook_of(ap.state, run).on_failure.notify;
+  if (receiver.empty()) return;
+  const bool paged =
+      incident != nullptr && stands(ap.state, *incident) && is_peoples_turn(ap.state, *incident);
+  if (!paged || receiver != ap.state.spec.route.receiver) send_failure(ap, run, receiver);
 }
 
 void request_approval(Applying& ap, const Run& run) {
@@ -162,7 +181,7 @@ Result<std::string> send_notice(Applying& ap, Run& run) {
   return "queued for " + receiver;
 }
 
-void send_texts_left_over(Applying& ap) {
+void send_left_over(Applying& ap) {
   if (ap.state.level < kGateTrueReports) return;
   std::vector<IncidentId> resolved;
   for (const Effect& effect : ap.effects) {
@@ -172,6 +191,7 @@ void send_texts_left_over(Applying& ap) {
   }
   for (const IncidentId id : resolved) {
     if (!ap.state.incidents.contains(id)) continue;
+    send_untold_failure(ap, ap.state.incidents.at(id));
     each_text(ap.state, ap.state.incidents.at(id), [&](const Run& run, std::size_t step) {
       if (run.steps[step].told || run.steps[step].state != StepState::Succeeded) return;
       if (const Status sent = send_alone(ap, ap.state.runs.at(run.id), step); !sent)

@@ -9,8 +9,8 @@
 
 namespace fettle::core {
 
-/// Tells of a run that failed, unless the page of the fault does. The message goes to the
-/// playbook's `on_failure.notify`, or else to the route's receiver.
+/// Tells the playbook's `on_failure.notify` of a run that failed, unless the page of the fault does.
+/// Without that key the route's receiver is told, but during a fault only by its page or its end.
 void tell_of_failure(Applying& ap, const Run& run);
 
 /// The run has begun to wait for approval. Asks the route's receiver, unless the alert of its fault
@@ -23,8 +23,9 @@ void alert_of_slow_stop(Applying& ap, Run& run);
 /// Does the run's step `notify.send`, and says what became of its message. One to the route's own
 /// receiver stands on the page of the fault, as long as there is one, and makes that page due.
 Result<std::string> send_notice(Applying& ap, Run& run);
-/// Sends the texts whose incident this entry has resolved before its page left.
-void send_texts_left_over(Applying& ap);
+/// Sends the texts and the failures of playbooks whose incident this entry has resolved before its
+/// page left.
+void send_left_over(Applying& ap);
 
 struct PlaybookText {
   std::string step;  // `PLAYBOOK/STEP`
