@@ -404,7 +404,8 @@ bool Judge::may_pass_by(const ProbeState& probe, const Sample& sample) {
 
 bool Judge::count_failure(ProbeState& probe, const Sample& sample, Outcome outcome) {
   // Users may have got wrong results ever since the last good one.
-  const bool follows_good_result = outcome == Outcome::Nonsense && probe.grade == Verdict::Healthy && probe.passed;
+  const bool follows_good_result =
+      outcome == Outcome::Nonsense && probe.grade == Verdict::Healthy && probe.passed;
   if (probe.failures == 0)
     probe.streak_began = follows_good_result ? *probe.passed : fault_start(sample);
   bump(probe.failures);
