@@ -30,20 +30,9 @@ struct Fault {
 
 using Faults = std::vector<std::shared_ptr<const Fault>>;
 
-/// Servers that crash at the same moment share a cause, such as their GPU, and count as one. A
-/// fatal request reaches its second server later than its first.
 inline std::size_t deaths_in(const Faults& faults) {
-  constexpr Duration kTogetherWithin = std::chrono::milliseconds(250);
-  std::size_t deaths = 0;
-  std::optional<Time> previous;
-  for (const auto& one : faults) {
-    if (one->is != Fault::Is::Death) continue;
-    const bool is_same =
-        previous && one->crashed && std::chrono::abs(*one->crashed - *previous) <= kTogetherWithin;
-    if (!is_same) ++deaths;
-    previous = one->crashed;
-  }
-  return deaths;
+  return static_cast<std::size_t>(
+      std::ranges::count_if(faults, [](const auto& one) { return one->is == Fault::Is::Death; }));
 }
 
 inline bool has_stall_or_death(const Faults& faults) {

@@ -130,7 +130,7 @@ void date(const State& state, Incident& incident, const NodeState& node) {
   incident.fault_at = WallTime{now.ms - incident.mttd_ms};
 }
 
-/// A stall has proven to be a hang. Its host knows when that began, which probes may have seen late.
+/// A stall has proven to be a hang. Its host knows when that began; probes may have seen it late.
 void date_back(const State& state, Incident& incident, const NodeState& node) {
   if (state.level < kGateTrueReports || node.cause != Outcome::NoProgress) return;
   for (const Vote& vote : incident.votes) {

@@ -9,7 +9,7 @@
 
 namespace fettle::core {
 
-/// Tells the playbook's `on_failure.notify` of a run that failed, unless the page of the fault does.
+/// Tells the playbook's `on_failure.notify` of a run that failed, unless the fault's page does.
 /// Without that key the route's receiver is told, but during a fault only by its page or its end.
 void tell_of_failure(Applying& ap, const Run& run);
 

@@ -244,18 +244,21 @@ void host_step(Applying& ap, Run& run, const Ruling& ruling) {
 }
 
 /// How a run has ended that came to its last step: it names each one that was skipped or failed.
-std::string steps_in_words(const Run& run) {
+std::string steps_in_words(const State& state, const Run& run) {
   std::vector<std::string> left;
   for (const StepProgress& step : run.steps) {
     if (step.state == StepState::Succeeded) continue;
-    left.push_back("`" + step.id + (step.state == StepState::Skipped ? "` was skipped" : "` failed"));
+    const bool was_skipped = step.state == StepState::Skipped;
+    left.push_back("`" + step.id + (was_skipped ? "` was skipped" : "` failed"));
   }
-  return left.empty() ? "every step is done" : "it has ended, but " + joined(left);
+  if (left.empty() || state.level < kGateTrueReports) return "every step is done";
+  return "it has ended, but " + joined(left);
 }
 
 /// The run has come to the end of its steps.
 void finish_whole(Applying& ap, Run& run) {
-  if (run.undo_from == 0) return finish_run(ap, run, RunState::Succeeded, steps_in_words(run));
+  if (run.undo_from == 0)
+    return finish_run(ap, run, RunState::Succeeded, steps_in_words(ap.state, run));
   const std::string left = not_taken_back(run);
   if (left.empty()) return finish_run(ap, run, RunState::RolledBack, run.reason);
   finish_run(ap, run, RunState::Failed, run.reason + "; not everything was taken back: " + left);

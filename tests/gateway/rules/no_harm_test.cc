@@ -230,6 +230,17 @@ TEST(GatewayStall, ServersThatDieTogetherCountAsOneDeathForARequestAtBoth) {
   }
 }
 
+TEST(GatewayStall, ARequestThatEndsTwoServersInTurnIsFatalHoweverQuickly) {
+  Rig gateway({"a", "b"});
+  const Client& client = gateway.ask_at("a", chat("q"));
+  for (const char* server : {"a", "b"}) {
+    ASSERT_EQ(gateway.open_at(server).size(), 1U);
+    gateway.kill(server);
+    gateway.pass(2 * kTick);
+  }
+  EXPECT_EQ(client.status, 422);
+}
+
 TEST(GatewayStall, ASecondAttemptYieldsTheLastSlotUnlessTheFirstIsDead) {
   for (const bool dead : {false, true}) {
     Rig gateway({"a", "b"});
