@@ -23,9 +23,9 @@ struct Fault {
   };
   std::string server;
   Is is = Is::Stall;
-  Time found;                     // a request that came later did not cause it
-  Time onset;                     // the crash, or the last sign of work before a hang
-  std::optional<Time> crashed{};  // when its process was found ended, unless it had hung before
+  Time found;                   // a request that came later did not cause it
+  Time onset;                   // the crash, or the last sign of work before a hang
+  std::optional<Time> crashed;  // when its process was found ended, unless it had hung before
 };
 
 using Faults = std::vector<std::shared_ptr<const Fault>>;

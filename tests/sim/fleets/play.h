@@ -40,7 +40,7 @@ struct Play {
     std::size_t node = 0;
     std::uint32_t of_try = 0;
     Instant at{0};
-    std::optional<Instant> begun_at{};  // in the engine
+    std::optional<Instant> begun_at;  // in the engine
   };
   struct Fate {
     bool got_call = false;  // or a part of one that took too long to hold
