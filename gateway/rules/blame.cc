@@ -25,18 +25,7 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
 
 }  // namespace
 
-/// It ran at two servers that crashed at the same moment. Those share a cause, such as their GPU,
-/// since a fatal request would have reached one of them later.
-bool Blame::has_met_one_crash_twice() const {
-  constexpr Duration kTogetherWithin = std::chrono::milliseconds(250);
-  if (faults_.size() < 2 || !faults_[0]->crashed || !faults_[1]->crashed) return false;
-  const auto [first, last] = std::minmax(*faults_[0]->crashed, *faults_[1]->crashed);
-  return met_second_at_ < first && last - first <= kTogetherWithin;
-}
-
-bool Blame::is_fatal() const {
-  return deaths_in(faults_) >= kDeathsMax + (has_met_one_crash_twice() ? 1 : 0);
-}
+bool Blame::is_fatal() const { return deaths_in(faults_) >= kDeathsMax; }
 
 bool Blame::is_banned() const {
   return is_fatal() && !stream_.has_tokens() && std::ranges::count(faults_, clues_.shared) == 0;
@@ -88,7 +77,6 @@ void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
   if (attempt.fault) std::erase(faults_, attempt.fault);
   attempt.fault = std::move(fault);
   if (std::ranges::count(faults_, attempt.fault) == 0) faults_.push_back(attempt.fault);
-  if (faults_.size() == 2 && faults_.back() == attempt.fault) met_second_at_ = arrived;
   if (stream_.has_tokens()) return;
   Faults own = faults_;
   std::erase(own, clues_.shared);

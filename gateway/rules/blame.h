@@ -42,8 +42,6 @@ class Blame {
   const Suspects::Key& key();
 
  private:
-  [[nodiscard]] bool has_met_one_crash_twice() const;
-
   Service& service_;
   const Request& request_;
   const ClientStream& stream_;
@@ -51,7 +49,6 @@ class Blame {
   std::size_t earlier_faults_ = 0;  // the first so many are inherited
   Suspects::Clues clues_;
   bool was_bystander_ = false;
-  Time met_second_at_ = core::kNever;  // when it arrived at the server of its second fault
   std::optional<Suspects::Key> key_;
 };
 

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,9 +22,8 @@ struct Fault {
   };
   std::string server;
   Is is = Is::Stall;
-  Time found;                   // a request that came later did not cause it
-  Time onset;                   // the crash, or the last sign of work before a hang
-  std::optional<Time> crashed;  // when its process was found ended, unless it had hung before
+  Time found;  // a request that came later did not cause it
+  Time onset;  // the crash, or the last sign of work before a hang
 };
 
 using Faults = std::vector<std::shared_ptr<const Fault>>;

@@ -214,33 +214,6 @@ TEST(GatewayStall, TwoHangsAreTwoDeathsAlsoIfNoCheckSawTheRestart) {
   EXPECT_EQ(client.status, 422);
 }
 
-TEST(GatewayStall, ServersThatDieTogetherCountAsOneDeathForARequestAtBoth) {
-  for (const bool together : {true, false}) {
-    Rig gateway({"a", "b"});
-    const Client& client = gateway.ask_at("a", chat("q"));
-    gateway.hang({"a"});
-    gateway.pass(seconds(15));
-    gateway.hang({"a"});
-    ASSERT_EQ(gateway.open_at("b").size(), 1U);
-    gateway.kill("a");
-    if (!together) gateway.pass(seconds(1));
-    gateway.kill("b");
-    gateway.pass(seconds(3));
-    EXPECT_EQ(client.ended, !together);
-  }
-}
-
-TEST(GatewayStall, ARequestThatEndsTwoServersInTurnIsFatalHoweverQuickly) {
-  Rig gateway({"a", "b"});
-  const Client& client = gateway.ask_at("a", chat("q"));
-  for (const char* server : {"a", "b"}) {
-    ASSERT_EQ(gateway.open_at(server).size(), 1U);
-    gateway.kill(server);
-    gateway.pass(2 * kTick);
-  }
-  EXPECT_EQ(client.status, 422);
-}
-
 TEST(GatewayStall, ASecondAttemptYieldsTheLastSlotUnlessTheFirstIsDead) {
   for (const bool dead : {false, true}) {
     Rig gateway({"a", "b"});
