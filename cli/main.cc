@@ -37,7 +37,7 @@ int main(int argc, char** argv) try {
       ->envname("FETTLE_TOKEN_FILE");
   app.add_option("--ca", chosen.common.ca_file,
                  "trust this CA for --server, and not the one that the token names");
-  app.add_option("--output", chosen.common.format, "table, json or yaml; markdown for one incident")
+  app.add_option("--output", chosen.common.format, "table, json or yaml; markdown for a report")
       ->transform(CLI::Transformer(formats, CLI::ignore_case))
       ->option_text("table|json|yaml|markdown");
   app.set_version_flag("--version", std::string("fettle " FETTLE_VERSION));
@@ -53,6 +53,7 @@ int main(int argc, char** argv) try {
   add_logs(app, chosen);
   add_rollouts(app, chosen);
   add_drills(app, chosen);
+  add_report(app, chosen);
   add_slo(app, chosen);
   add_incidents(app, chosen);
   add_silences(app, chosen);
@@ -80,8 +81,9 @@ int main(int argc, char** argv) try {
     return app.exit(error) == 0 ? 0 : kExitBadUsage;
   }
   const bool one_incident = app.got_subcommand("incidents") && !chosen.id.empty();
-  if (chosen.common.format == cli::Format::Markdown && !one_incident) {
-    std::fprintf(stderr, "markdown is for one incident: fettle incidents ID --output markdown\n");
+  const bool is_report = one_incident || app.got_subcommand("report");
+  if (chosen.common.format == cli::Format::Markdown && !is_report) {
+    std::fprintf(stderr, "markdown is for fettle incidents ID and fettle report\n");
     return kExitBadUsage;
   }
   if (!cli::up::find_history_in_container()) {

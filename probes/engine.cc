@@ -124,6 +124,7 @@ class EngineProbe final : public Probe {
     // A canary runs beside others, unless it may wait for a slot.
     const double own = node_.record().canary_waits && !look.step.from_slots ? 1 : 0;
     look.step.may_prepare = core::may_prepare(look.step, users, multimodal, running - own);
+    look.step.unread_bytes = users.unread_bytes;
     return look;
   }
 

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <format>
 #include <map>
 
 #include "base/text.h"
@@ -64,6 +66,22 @@ void print_document(Format format, const ordered_json& document) {
                                ? spec::yaml_of_json(document.dump(-1, ' ', false, kReplace))
                                : harmless(document.dump(2, ' ', false, kReplace));
   std::printf("%s\n", text.c_str());
+}
+
+std::string percent_cell(const ordered_json& share, int decimals) {
+  if (share.is_null()) return "-";
+  constexpr double kRoundingError = 1e-9;
+  const double parts = std::pow(10, decimals);
+  return std::format("{}%", std::floor(share.get<double>() * 100 * parts + kRoundingError) / parts);
+}
+
+std::string markdown_cell(const ordered_json& value) {
+  std::string text;
+  for (const char c : printable(cell(value))) {
+    if (std::string_view("\\`*_[]<>|#&~").find(c) != std::string_view::npos) text += '\\';
+    text += c;
+  }
+  return text;
 }
 
 std::string rough_time(double ms) {

@@ -44,6 +44,10 @@ std::string bold(const std::string& text);
 std::string cell(const ordered_json& value);
 /// The cells of an array, with commas between them.
 std::string list_of(const ordered_json& names);
+/// A share as `99.98%`, rounded down to so many decimals, so that 100% is all; `-` for null.
+std::string percent_cell(const ordered_json& share, int decimals);
+/// A cell in which nothing is a mark of Markdown's, or HTML.
+std::string markdown_cell(const ordered_json& value);
 /// About so long: `850ms`, `12.5s`, `34m`, `5.2h`.
 std::string rough_time(double milliseconds);
 /// Milliseconds as `850 ms`, `2.4 s`, `95 s`, `2 min 44 s` or `3 h 5 min`; `-` for null.

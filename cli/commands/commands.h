@@ -87,6 +87,11 @@ struct SloOptions {
   std::string service;  // empty: all
   std::string window;   // empty: that of its `slo`
 };
+struct ReportOptions {
+  std::string service;  // empty: all
+  std::string since = "7d";
+  std::uint64_t limit = 100;  // rows of each service
+};
 struct PlaybookOptions {
   std::string playbook;
   std::string node;
@@ -195,6 +200,7 @@ int show_drill(const Common& common, const DrillOptions& options);
 int post_mortem(const Common& common, const std::string& id);
 /// How available the services were.
 int show_slo(const Common& common, const SloOptions& options);
+int show_report(const Common& common, const ReportOptions& options);
 int run_playbook(const Common& common, const PlaybookOptions& options);
 /// A person's word that a run waits for.
 int approve(const Common& common, const RunOptions& options);

@@ -17,15 +17,8 @@ namespace {
 
 void print_line(const std::string& text = "") { std::printf("%s\n", text.c_str()); }
 
-/// Words of others: nothing in them is a mark of Markdown's, or HTML.
-std::string plain(const ordered_json& value) {
-  std::string text;
-  for (const char c : printable(cell(value))) {
-    if (std::string_view("\\`*_[]<>|#&~").find(c) != std::string_view::npos) text += '\\';
-    text += c;
-  }
-  return text;
-}
+/// Words of others.
+std::string plain(const ordered_json& value) { return markdown_cell(value); }
 
 /// Milliseconds since 1970 of a time such as `2026-01-01T00:00:00.000Z`.
 std::int64_t ms_of(const ordered_json& time) {

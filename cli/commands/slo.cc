@@ -15,15 +15,7 @@ std::string text(const char* form, Args... args) {
   return bytes.data();
 }
 
-/// `99.98%`, rounded down: 100% is all.
-std::string percent(const ordered_json& share) {
-  if (share.is_null()) return "-";
-  constexpr double kParts = 1e6, kPartsOfPercent = 1e4;
-  std::string digits = text("%.4f", std::floor(share.get<double>() * kParts) / kPartsOfPercent);
-  digits.erase(digits.find_last_not_of('0') + 1);
-  if (digits.ends_with('.')) digits.pop_back();
-  return digits + "%";
-}
+std::string percent(const ordered_json& share) { return percent_cell(share, 4); }
 
 std::string about(const ordered_json& ms) {
   return ms.is_null() ? "-" : rough_time(ms.get<double>());
@@ -38,6 +30,7 @@ void print_slo(const ordered_json& answer) {
     const ordered_json &budget = one["budget"], &faults = one["faults"];
     // The availability includes the requests that found no gateway, so the count must too.
     const auto refused = requests.value("refused_estimate", std::uint64_t{0});
+    const bool is_estimate = refused > 0 || requests.value("cut_estimate", std::uint64_t{0}) > 0;
     const auto with_refused = [&](const char* key) {
       return std::to_string(requests.value(key, std::uint64_t{0}) + refused);
     };
@@ -45,7 +38,7 @@ void print_slo(const ordered_json& answer) {
         {cell(one["service"]), cell(one["window"]), cell(one["promised"]),
          percent(requests["availability"]),
          requests["requests"] == 0 ? "-"
-                                   : (refused > 0 ? "about " : "") + with_refused("lost") + " of " +
+                                   : (is_estimate ? "about " : "") + with_refused("lost") + " of " +
                                          with_refused("requests"),
          percent(time["availability"]), about(time["down_ms"]), about(time["mtbf_ms"]),
          about(time["mttr_ms"]),

@@ -56,7 +56,7 @@ class Session {
       alerts_.add({OwnAlert::About::Notice, "killed",
                    "`fettle up` starts again after an end that nobody ordered, such as a kill or a "
                    "loss of power. More: " +
-                       settings_.cli_in_alerts() + " slo"});
+                       settings_.cli_in_alerts() + " report"});
     }
     // Otherwise fettled alerts, since its data directory is on that disk.
     if (const Paths& paths = settings_.paths;

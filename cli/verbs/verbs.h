@@ -46,6 +46,7 @@ struct Chosen {
   RolloutOptions rollout;
   DrillOptions drill;
   SloOptions slo;
+  ReportOptions report;
   FreezeOptions freeze;
   IncidentOptions incident;
   SilenceOptions silence;
@@ -130,6 +131,7 @@ bool adapt_checks_to_up(const std::string& socket, nlohmann::ordered_json& docto
 void add_views(CLI::App& app, Chosen& chosen);
 void add_spec(CLI::App& app, Chosen& chosen);
 void add_slo(CLI::App& app, Chosen& chosen);
+void add_report(CLI::App& app, Chosen& chosen);
 
 // verbs_engine.cc
 void add_stop_and_start(CLI::App& app, Chosen& chosen);

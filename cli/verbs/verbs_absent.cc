@@ -47,8 +47,9 @@ Absence absence_at(const std::string& socket) {
 
 bool shows_history(const CLI::App& app, const Chosen& chosen) {
   return !chosen.events.follow &&
-         std::ranges::any_of(std::array{"incidents", "runs", "slo", "events", "audit", "spec"},
-                             [&](const char* verb) { return app.got_subcommand(verb); });
+         std::ranges::any_of(
+             std::array{"incidents", "runs", "slo", "events", "audit", "spec", "report"},
+             [&](const char* verb) { return app.got_subcommand(verb); });
 }
 
 }  // namespace

@@ -14,13 +14,13 @@ using HelpSection = std::pair<const char*, const char*>;
 
 constexpr HelpSection kOneHostSections[] = {
     {"Set it up", "up setup uninstall"},
-    {"See what happens", "status why logs incidents doctor"},
+    {"See what happens", "status why logs incidents report doctor"},
     {"Work on the engine", "restart stop start"},
     {"Handle alerts", "alert silence"}};
 
 constexpr HelpSection kAllSections[] = {
     {"Get started", "up setup join status doctor"},
-    {"See what happens", "nodes why logs requests incidents events slo"},
+    {"See what happens", "nodes why logs requests incidents events report slo"},
     {"Work on nodes", "restart stop start maintain drain isolate switch restore accept"},
     {"Handle alerts", "ack resolve silence maintenance alert"},
     {"Change the spec", "validate diff apply spec rollback schema"},
@@ -47,6 +47,7 @@ constexpr const char* kHelpExamples[] = {
     "requests --result saved,lost",
     "incidents 4 --output markdown",
     "events --follow",
+    "report --since 30d --output markdown",
     "slo chat --window 7d",
     "restart chat --reason \"new weights\"",
     "stop chat --for 1h --reason \"new driver\"",

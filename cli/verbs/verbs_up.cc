@@ -236,11 +236,11 @@ int take_command_of_up(const CLI::App& app, const std::vector<std::string>& argu
 std::function<int()> act_in_compose_project(const CLI::App& app, const Chosen& chosen,
                                             const std::vector<std::string>& arguments) {
   // These read no file that the command line names.
-  const setup::Words verbs{"status",  "doctor",  "why",      "logs",      "stop",   "start",
-                           "restart", "nodes",   "requests", "incidents", "runs",   "events",
-                           "audit",   "slo",     "alert",    "silence",   "ack",    "resolve",
-                           "accept",  "freeze",  "unfreeze", "maintain",  "token",  "restore",
-                           "run",     "approve", "cancel",   "retry",     "resume", "spec"};
+  const setup::Words verbs{
+      "status",   "doctor",    "why",    "logs",   "stop",     "start",    "restart", "nodes",
+      "requests", "incidents", "runs",   "events", "audit",    "slo",      "alert",   "silence",
+      "ack",      "resolve",   "accept", "freeze", "unfreeze", "maintain", "token",   "restore",
+      "run",      "approve",   "cancel", "retry",  "resume",   "spec",     "report"};
   const std::string verb = app.get_subcommands().front()->get_name();
   if (!setup::has(verbs, verb) || app.count("--socket") > 0 || !chosen.common.server.empty())
     return nullptr;

@@ -197,6 +197,19 @@ void add_spec(CLI::App& app, Chosen& chosen) {
   test->callback([&] { chosen.act = [&] { return cli::test(chosen.common, chosen.test); }; });
 }
 
+void add_report(CLI::App& app, Chosen& chosen) {
+  auto* report = app.add_subcommand("report", "show a period's availability, faults and losses");
+  report->add_option("service", chosen.report.service, "only this one");
+  report->add_option("--since", chosen.report.since, "the period; default: 7d")
+      ->type_name("DURATION");
+  report->add_option("--limit", chosen.report.limit, "list so many faults and stops; default: 100")
+      ->type_name("N");
+  report->callback([&] {
+    chosen.takes(chosen.report.service, Takes::ServiceFilter);
+    chosen.act = [&] { return cli::show_report(chosen.common, chosen.report); };
+  });
+}
+
 void add_slo(CLI::App& app, Chosen& chosen) {
   auto* slo = app.add_subcommand("slo", "show availability and error budgets");
   slo->add_option("service", chosen.slo.service, "only this one");

@@ -270,14 +270,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   }
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
-    if (survey) {
-      const gateway::Reply& reply = watched.gateway->last_reply();
-      gateway_crashes_.polled(service, reply);
-      // A process that has crashed could not count them, so its successor does.
-      const std::uint64_t cut = gateway_crashes_.cut_before(service, reply.process);
-      view.asked.requests += cut;
-      view.asked.lost += cut;
-    }
+    if (survey) gateway_crashes_.polled(service, watched.gateway->last_reply());
     view.downtime = gateway_downtime(survey);
     view.left_until = watched.gateway->left_until();
     const directors::ServiceList& list = watched.gateway->list();

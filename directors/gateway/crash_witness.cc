@@ -10,25 +10,14 @@ namespace fettle::directors {
 void CrashWitness::polled(const std::string& service, const gateway::Reply& reply) {
   if (reply.process == former_) return;
   if (reply.process != process_) {
-    cut_before_.clear();
     if (reply.after_crash && !process_.empty()) {
       ++crashes_;
-      cut_before_ = open_;
       for (const auto& [name, count] : open_) cut_ += count;
     }
     former_ = std::exchange(process_, reply.process);
     open_.clear();
   }
-  if (!reply.status) return;
-  open_[service] = reply.status->waiting;
-  for (const gateway::ServerStatus& server : reply.status->servers)
-    open_[service] += server.running;
-}
-
-std::uint64_t CrashWitness::cut_before(const std::string& service,
-                                       const std::string& process) const {
-  const auto found = cut_before_.find(service);
-  return process == process_ && found != cut_before_.end() ? found->second : 0;
+  if (reply.status) open_[service] = reply.status->open;
 }
 
 std::map<std::string, std::string> CrashWitness::report(const std::string& host, core::Time now) {

@@ -18,20 +18,15 @@ class CrashWitness {
 
   /// Takes the reply to a survey of that service.
   void polled(const std::string& service, const gateway::Reply& reply);
-  /// The service's requests that were last known to be open when the crash before that process
-  /// came. Zero: it follows no crash.
-  [[nodiscard]] std::uint64_t cut_before(const std::string& service,
-                                         const std::string& process) const;
   /// For MemberReport::gateway_crashes. `host`: this member's name.
   std::map<std::string, std::string> report(const std::string& host, core::Time now);
 
  private:
   std::string process_;
-  std::string former_;                               // a late reply may still be of this one
-  std::map<std::string, std::uint64_t> open_;        // requests, by service, at the last poll
-  std::uint64_t crashes_ = 0;                        // that are not reported yet
-  std::uint64_t cut_ = 0;                            // by those
-  std::map<std::string, std::uint64_t> cut_before_;  // `open_` of the process that crashed last
+  std::string former_;                         // a late reply may still be of this one
+  std::map<std::string, std::uint64_t> open_;  // requests, by service, at the last poll
+  std::uint64_t crashes_ = 0;                  // that are not reported yet
+  std::uint64_t cut_ = 0;                      // by those
   std::map<std::string, std::string> report_;
   core::Time reported_at_;
 };

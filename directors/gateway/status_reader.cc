@@ -157,9 +157,11 @@ Survey survey_of(const gateway::Reply& reply) {
     survey.servers[server.name] = look_of_gateway_server(server, no_listener);
   }
   survey.asked = status.requests;
-  for (const auto& [reason, count] : status.lost) {
-    if (reason != name_of(gateway::Lost::ClientLeft)) survey.unanswered += count;
-  }
+  for (const auto& [reason, count] : status.lost) survey.unanswered += count;
+  for (const auto& [how, count] : status.saved) survey.saved += count;
+  survey.open = status.open;
+  survey.after_crash = reply.after_crash;
+  survey.spells = status.spells;
   survey.waiting = status.waiting;
   if (status.running) survey.requests = look_of_attempts(*status.running);
   return survey;

@@ -130,11 +130,17 @@ void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("looks_wrong", v.looks_wrong), f("request", v.request), f("client", v.client);
   f("target", v.target), f("load_options", v.load_options), f("stateful", v.stateful);
 }
+void each(Is<core::HarmSpell> auto& v, auto&& f) {
+  f("id", v.id), f("server", v.place), f("age_us", v.age), f("failed", v.harm.lost.failed);
+  f("cut", v.harm.lost.cut), f("moved", v.harm.saved.moved), f("waited", v.harm.saved.waited);
+  f("continued", v.harm.saved.continued), f("longest_wait_ms", v.harm.longest_wait_ms);
+}
 void each(Is<ServiceStatus> auto& v, auto&& f) {
   f("listen", v.listen), f("listen_fails", v.listen_fails), f("servers", v.servers);
   f("running", v.running), f("requests", v.requests), f("saved", v.saved), f("lost", v.lost);
   f("waiting", v.waiting), f("refused", v.refused), f("config", v.config);
-  f("traffic", v.traffic), f("left_until_ms", v.left_until_ms);
+  f("traffic", v.traffic), f("left_until_ms", v.left_until_ms), f("open", v.open);
+  f("spells", v.spells);
 }
 void each(Is<Reply> auto& v, auto&& f) {
   f("error", v.error), f("not_found", v.not_found), f("process", v.process);

@@ -15,6 +15,7 @@
 
 #include "core/model/gateway/text_kind.h"
 #include "core/model/gateway/tokens_due.h"
+#include "core/model/harm.h"
 #include "core/model/time.h"
 #include "gateway/formats/continuation.h"
 #include "gateway/protocol/traffic.h"
@@ -277,6 +278,8 @@ struct ServiceStatus {
   std::optional<ServiceTraffic> traffic;  // only if the Survey asks for it
   /// ServiceConfig::maintained_until_ms once the gateway has left its address, and else 0.
   std::uint64_t left_until_ms = 0;
+  std::uint64_t open = 0;  // users' requests, now
+  std::vector<core::HarmSpell> spells{};
 };
 
 struct Reply {

@@ -82,7 +82,9 @@ void Exchange::start(const Choice& choice) {
   if (!rescue_ && now - race_.waits_since().value_or(now) >= kTick) {
     rescue_ = RescueReport{.result = Saved::Waited};
     in_trouble_ = true;
+    troubled_at_ = *race_.waits_since();
   }
+  if (rescue_) retaken_at_ = std::min(retaken_at_, now);
   const bool is_copy = race_.has_live();
   state_ = State::Running;
   if (!is_copy) make_room(*choice.server);
@@ -228,6 +230,8 @@ void Exchange::note_failure(const Attempt& attempt) {
   trace_->set_rescuing(true);
   service_.watch(*this);
   if (rescue_ && !rescue_->server.empty()) return;
+  troubled_at_ = service_.outside().now();
+  retaken_at_ = core::kNever;
   rescue_ = RescueReport{.server = attempt.server->config.name,
                          .result = Saved::Moved,
                          .had_begun = stream_.has_tokens()};

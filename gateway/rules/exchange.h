@@ -126,6 +126,8 @@ class Exchange final : public Pinned {
   bool close_stream();
   void complete(Attempt& attempt);
   void describe_loss(RescueReport& report);
+  /// `server`: of its first failed attempt, or else of its last one.
+  void record_harm(const std::string& server);
   void finish(std::optional<Lost> lost, AttemptEnd open_attempts = AttemptEnd::Dropped);
 
   Service& service_;
@@ -143,6 +145,8 @@ class Exchange final : public Pinned {
 
   std::optional<RescueReport> rescue_;  // since its first trouble
   bool in_trouble_ = false;             // no token has come since the newest
+  Time troubled_at_;                    // its first failed attempt, or the start of its wait
+  Time retaken_at_ = core::kNever;      // the start of the first attempt after that
 };
 
 }  // namespace fettle::gateway

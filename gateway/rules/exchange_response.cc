@@ -388,8 +388,9 @@ void Exchange::fail(Lost why, const Refusal& refusal) {
 void Exchange::client_left() {
   if (is_done()) return;
   if (state_ == State::Closing) return finish(std::nullopt, AttemptEnd::Whole);
+  const bool stands = !race_.attempts().empty() && race_.attempts().front()->server->is_stalled();
   const bool in_vain =
-      in_trouble_ || is_queued() || (race_.attempts().size() > 1 && !opinion_.is_open());
+      in_trouble_ || is_queued() || stands || (race_.attempts().size() > 1 && !opinion_.is_open());
   if (in_vain && !race_.attempts().empty()) note_failure(*race_.attempts().front());
   for (const auto& attempt : race_.attempts()) race_.blame.count_silence(*attempt);
   // A request that hangs two servers may stay open at both until its client gives up.
@@ -428,13 +429,34 @@ void Exchange::describe_loss(RescueReport& report) {
     report.identity = stable_hash(origin_.path + race_.blame.key().second);
 }
 
+void Exchange::record_harm(const std::string& server) {
+  const Time now = service_.outside().now();
+  const auto& result = rescue_.value().result;
+  const auto is = [&](auto one) { return result == decltype(rescue_->result)(one); };
+  // No fault of a node has ended these.
+  if (is(Lost::Ended) || is(Lost::Shutdown) || is(Lost::Refused)) return;
+  core::Harm harm{.saved = {.moved = is(Saved::Moved) ? 1U : 0U,
+                            .continued = is(Saved::Continued) ? 1U : 0U,
+                            .waited = is(Saved::Waited) ? 1U : 0U}};
+  if (std::holds_alternative<Lost>(result)) {
+    harm.lost = core::Losses::one(stream_.has_tokens() ? core::Loss::Cut : core::Loss::Failed);
+  } else {
+    harm.longest_wait_ms = std::uint64_t(rescue_->pause / std::chrono::milliseconds(1));
+  }
+  service_.harm.add(server, troubled_at_, std::min(retaken_at_, now), harm, now);
+}
+
 void Exchange::finish(std::optional<Lost> lost, AttemptEnd open_attempts) {
   FETTLE_ASSERT(!is_done());
+  const std::string last =
+      lost && !race_.attempts().empty() ? race_.attempts().front()->server->config.name : "";
+  if (!rescue_ && lost) troubled_at_ = race_.waits_since().value_or(service_.outside().now());
   while (!race_.attempts().empty()) race_.retire(*race_.attempts().back(), open_attempts);
   if (lost == Lost::Fatal) service_.replay.banned_at = service_.outside().now();
   if (lost && !rescue_) rescue_ = RescueReport{.had_begun = stream_.has_tokens()};
   if (lost) rescue_->result = *lost;
   if (rescue_) rescue_->origin = origin_;
+  if (rescue_) record_harm(rescue_->server.empty() ? last : rescue_->server);
   if (lost) describe_loss(*rescue_);
   if (rescue_) rescue_->error = lost ? without_echo(std::move(rescue_->error), request_) : "";
   trace_->finish(stream_.answer(), rescue_, open_attempts == AttemptEnd::Left, origin_.bytes);

@@ -124,6 +124,8 @@ ServiceStatus Service::status(bool with_traffic) const {
     if (with_traffic) status.servers.back().traffic = server->traffic;
   }
   if (with_traffic) status.traffic = meter.totals;
+  status.open = exchanges_.size();
+  status.spells = harm.spells(outside_.now());
   status.waiting =
       static_cast<std::uint64_t>(std::ranges::count_if(queue_, &Exchange::waits_for_server));
   return status;

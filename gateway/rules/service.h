@@ -71,6 +71,7 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   Suspects suspects;
   Replay replay;
   Meter meter;
+  core::HarmLog harm;
   Recent<std::string, std::string> stored{kStoredIdsMax};     // by a response's id: its server
   Recent<std::string, Time> accepted_keys{kAcceptedKeysMax};  // by hash; see key_check.h
   bool has_refused_a_key = false;

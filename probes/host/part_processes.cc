@@ -26,6 +26,8 @@ constexpr core::Duration kAskGapMin = std::chrono::milliseconds(200);
 constexpr core::Duration kAskGapMax = std::chrono::seconds(10);
 /// The report of an exit waits at most this long for the runtime.
 constexpr core::Duration kRuntimeRespondsWithin = std::chrono::milliseconds(50);
+/// A crash is shown at least so long, which is enough to try the port and to report it.
+constexpr core::Duration kCrashShowsFor = std::chrono::milliseconds(300);
 
 ExitCause exit_cause(int wait_status) {
   if (wait_status == 0) return {};
@@ -212,6 +214,7 @@ void PartProcesses::judge_container() {
 void PartProcesses::take_run_facts(const core::RunFacts& facts) {
   const core::StopSign before = stop_sign();
   stops_.heard(io::Loop::now(), facts);
+  if (std::exchange(restarts_, facts.restarts) < facts.restarts && state_.main) is_replaced_ = true;
   if (stop_sign() != before) changed_();
 }
 
@@ -229,10 +232,14 @@ void PartProcesses::runtime_failed(const Error& error) {
 
 void PartProcesses::runtime_names(pid_t pid, const std::string& group, ExitCause cause,
                                   bool failed) {
-  if (pid != 0 && lives() && pid == state_.main->pid) return;
+  if (pid != 0 && lives() && pid == state_.main->pid) {
+    is_replaced_ = false;
+    return;
+  }
   ask_later();
   state_.failed = failed;
   state_.is_absent = pid == 0;
+  if (pid != 0 && holds_successor()) return;
   if (pid != 0) return open({.pid = pid, .group = group});
   opening_.reset();
   if (state_.main && state_.main->group == group) cause_ = cause;
@@ -240,6 +247,20 @@ void PartProcesses::runtime_names(pid_t pid, const std::string& group, ExitCause
     state_.ended->cause = state_.memory_kills.explain(cause_);
   if (lives()) pollers_->exits.wake();  // only /proc decides that it has ended
   not_known(core::unit_in_words(unit_) + " has no main process");
+}
+
+/// systemd restarts a unit 100 ms after a crash, which a busy host may not have seen by then.
+/// True: the crash is reported first, and the next question to the runtime finds the successor.
+bool PartProcesses::holds_successor() {
+  if (!is_replaced_ || may_have_heir_) return false;
+  if (!state_.ended) {
+    pollers_->exits.wake();
+    return true;
+  }
+  if (io::Loop::now() - state_.ended_at >= kCrashShowsFor) return false;
+  state_.ended->is_replaced = true;
+  changed_();
+  return true;
 }
 
 void PartProcesses::not_known(std::string why, bool blocked) {
@@ -274,7 +295,7 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
   opening_.reset();
   if (!outdated_) ask_.stop();
   cause_ = {};
-  end_is_held_ = false;
+  end_is_held_ = is_replaced_ = false;
   state_ = {.settled = true, .main = main};
   take_usage(usage);
   if (!may_have_heir_ || !start_began_) start_began_ = process->began();

@@ -102,6 +102,7 @@ class PartProcesses {
   void runtime_responded();
   void runtime_failed(const Error& error);
   void runtime_names(pid_t pid, const std::string& group, core::ExitCause cause, bool failed);
+  bool holds_successor();
   void not_known(std::string why, bool blocked = false);
   void open(const Main& main);
   void watch(const Main& main, const std::shared_ptr<io::MainProcess>& process,
@@ -136,6 +137,8 @@ class PartProcesses {
   std::string invocation_;
   std::optional<core::Time> start_began_;  // a script's heir is no new start
   bool end_is_held_ = false;
+  std::uint64_t restarts_ = 0;  // as in core::RunFacts
+  bool is_replaced_ = false;    // its runtime has restarted it since the main process was named
   bool awaits_runtime_ = false;
   io::Timer runtime_due_;
   std::shared_ptr<io::ContainerWatch> containers_;

@@ -182,7 +182,8 @@ TEST(GatewayStatus, SaysWhyAServerGetsNothing) {
   EXPECT_EQ(survey.servers.at("out").view.admin, ServerAdmin::Maint);
   EXPECT_TRUE(survey.servers.at("diverted").out_by_weight);
   EXPECT_EQ(survey.servers.at("dead").view.why_not, "its check fails: refused");
-  EXPECT_EQ(std::pair(survey.asked, survey.unanswered), std::pair(9UL, 2UL));
+  EXPECT_EQ(std::pair(survey.asked, survey.unanswered), std::pair(9UL, 3UL))
+      << "a client that gave up during a rescue has lost its request too";
   status.listen_fails = "in use";
   const Survey deaf = survey_of({.process = "p", .status = status});
   EXPECT_EQ(deaf.servers.at("well").view.why_not,
@@ -306,10 +307,9 @@ TEST_F(GatewayControl, TenThousandAttemptsAreParsedOffTheLoop) {
 TEST(CrashWitness, ReportsOnlyTheCrashOfAKnownProcessAndGathersFurtherOnes) {
   CrashWitness witness;
   const auto meets = [&](const char* process, bool after_crash) {
-    witness.polled("chat",
-                   {.process = process,
-                    .after_crash = after_crash,
-                    .status = gateway::ServiceStatus{.servers = {{.running = 2}}, .waiting = 1}});
+    witness.polled("chat", {.process = process,
+                            .after_crash = after_crash,
+                            .status = gateway::ServiceStatus{.open = 3}});
   };
   const auto report_at = [&](core::Duration after) {
     const auto report = witness.report("gpu1", core::Time{} + after);
@@ -319,10 +319,7 @@ TEST(CrashWitness, ReportsOnlyTheCrashOfAKnownProcessAndGathersFurtherOnes) {
   meets("upgraded", false);
   meets("after a power cut", true);
   EXPECT_EQ(report_at({}), "");
-  EXPECT_EQ(witness.cut_before("chat", "upgraded"), 0U);
   meets("a", true);
-  EXPECT_EQ(witness.cut_before("chat", "a"), 3U);
-  EXPECT_EQ(witness.cut_before("chat", "upgraded"), 0U) << "a late reply";
   const std::string first = report_at({});
   EXPECT_TRUE(first.contains("about 3 requests")) << first;
   meets("b", true);

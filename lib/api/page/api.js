@@ -25,7 +25,7 @@ async function ask(path, options) {
 }
 
 export async function read(path, stale = false) {
-  const query = stale ? '?consistency=stale&view=own' : '';
+  const query = stale ? `${path.includes('?') ? '&' : '?'}consistency=stale&view=own` : '';
   return (await ask(path + query, { signal: AbortSignal.timeout(READ_MS) })).json();
 }
 

@@ -25,6 +25,7 @@ const PLOT = { top: 18, height: 148 }; // in pixels, as in style.css
 const BOTTOM = PLOT.top + PLOT.height;
 const MARKS_LISTED = 3;
 const TICKS_MAX = 6;
+const DAY_MS = 86400000;
 
 /** @type {number | null} where the pointer is, from 0 to 1 */
 let pointed = null;
@@ -102,12 +103,14 @@ export function sparkbars(values) {
 
 /** @param {number} from @param {number} until @param {(at: number) => string} x */
 function timeAxis(from, until, x) {
-  const every = 60000 * Math.ceil((until - from) / 60000 / TICKS_MAX);
+  const hasDays = until - from > 2 * DAY_MS;
+  const unit = hasDays ? DAY_MS : until - from > DAY_MS / 2 ? DAY_MS / 24 : 60000;
+  const every = unit * Math.ceil((until - from) / unit / TICKS_MAX);
   const margin = (until - from) / 20;
   const ticks = [];
   for (let at = Math.ceil((from + margin) / every) * every; at < until - margin; at += every) {
     ticks.push(h('text', { x: x(at), y: BOTTOM + 30, 'text-anchor': 'middle' },
-      new Date(at).toTimeString().slice(0, 5)));
+      hasDays ? new Date(at).toUTCString().slice(5, 11) : new Date(at).toTimeString().slice(0, 5)));
   }
   return ticks;
 }

@@ -8,6 +8,7 @@ import { nodeView, nodesView } from './nodes.js';
 import { overviewView } from './overview.js';
 import { empty, heading, mark, muted } from './parts.js';
 import { budgetsView, drillsView, membersView, rolloutsView } from './plans.js';
+import { reportView } from './report.js';
 import { requestsView } from './requests.js';
 import { TrafficFeed } from './traffic_feed.js';
 import { hasGateway } from './traffic_model.js';
@@ -22,6 +23,7 @@ const VIEWS = new Map([
   ['runs', { name: 'Runs', all: runsView, one: runView }],
   ['rollouts', { name: 'Rollouts', all: rolloutsView, unused: (f) => f.rollouts.length === 0 }],
   ['drills', { name: 'Drills', all: drillsView, unused: (f) => f.drills.length === 0 }],
+  ['report', { name: 'Report', all: reportView }],
   ['budgets', { name: 'Error budgets', all: budgetsView }],
   ['members', { name: 'Members', all: membersView, unused: isSingleHost }],
 ]);
@@ -43,20 +45,22 @@ function start() {
   render();
 }
 
-function signInView({ refused }) {
+function signInView({ refused, locked }) {
   const onsubmit = (event) => {
     event.preventDefault();
     token.set(event.target.elements.token.value.trim());
+    if (route.view === 'signin') location.hash = '#/';
     start();
   };
   return h('form.card.signin', { onsubmit }, h('h1', 'Sign in'),
-    h('p.muted', 'This cluster needs a token. The browser keeps it until you close this tab.'),
+    h('p.muted', locked ? 'This cluster needs a token.' : 'With a token you can restart, drain and start nodes here.',
+      ' The browser keeps it until you close this tab.'),
     h('label', 'Token', h('input', { id: 'token', type: 'password', required: true,
       pattern: '\\s*[!-~]+\\s*', autocomplete: 'off' })),
     refused && h('p.ink.bad', { role: 'alert' }, 'The token was refused. It is wrong or revoked.'),
     h('button.primary', 'Sign in'),
     h('small', 'To make a token, run this on a member:'),
-    h('code', 'fettle token create NAME --role viewer'));
+    h('code', 'fettle token create NAME --role operator'));
 }
 
 function topBar({ fleet, group, fresh, user, locked, traffic }) {
@@ -80,12 +84,12 @@ function topBar({ fleet, group, fresh, user, locked, traffic }) {
     h('div.row.session', !locked &&
       h('span.badge', { id: 'freshness', class: fresh.tone }, mark(fresh.tone), fresh.word),
     user && muted(`${user.name} (${user.role})`),
-    token.get() && h('button', { onclick }, 'Sign out')),
+    token.get() ? h('button', { onclick }, 'Sign out') : !locked && h('a.button', { href: '#/signin' }, 'Sign in')),
   ];
 }
 
 function content(app) {
-  if (app.locked) return signInView(app);
+  if (app.locked || route.view === 'signin') return signInView(app);
   if (!app.fleet) return [h('h1.unseen', 'Fettle'), empty('Loading…')];
   const view = VIEWS.get(route.view);
   if (!view) return [heading('No such page'), empty(h('a', { href: '#/' }, 'To the overview'))];

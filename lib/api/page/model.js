@@ -22,6 +22,10 @@ export function routeOf(hash) {
   return { view, id: named ? id : '', query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
+export const REPORT_PERIODS = { '24h': 'Day', '7d': 'Week', '30d': 'Month' };
+export const reportPeriod = ({ since }) => (Object.hasOwn(REPORT_PERIODS, since) ? since : '7d');
+export const reportPath = (query) => `report?since=${reportPeriod(query)}`;
+
 export function stateOf(node) {
   if (node.verdict !== 'healthy') return node.verdict;
   if (node.stale) return 'unknown';
@@ -143,7 +147,8 @@ export function leadIncident(fleet) {
 }
 
 /** The reads that a route needs beside the overview. */
-export function detailPaths(fleet, { view, id }) {
+export function detailPaths(fleet, { view, id, query }) {
+  if (view === 'report') return [reportPath(query)];
   const open = view === '' ? leadIncident(fleet)
     : view === 'incidents' && openIncidents(fleet).find((one) => String(one.id) === id);
   if (open) return [`incidents/${open.id}`, open.node && `nodes/${open.node}/why`].filter(Boolean);
@@ -216,7 +221,9 @@ export function freshness({ fleet, readAt, failure, streaming }, now) {
   if (!fleet) return { tone: 'idle', word: 'Connecting', warning: failure && `${why} Retrying.` };
   if (failure || now - readAt > OLD_MS) {
     const asOf = readAt - (fleet.stale_ms ?? 0);
-    const next = failure ? `${why} Reconnecting; you can also open another member's web UI.` : '';
+    const advice = isSingleHost(fleet) ? 'Fettle may be stopped: run fettle status on its host.'
+      : "Reconnecting; you can also open another member's web UI.";
+    const next = failure ? `${why} ${advice}` : '';
     return {
       tone: 'bad',
       word: `Stale for ${age(now - asOf)}`,

@@ -2,6 +2,7 @@
 // change under the pointer. Without the role for it, the page shows the command instead.
 import { read, write } from './api.js';
 import { draw, h } from './dom.js';
+import { runsAs } from './model.js';
 
 const TOAST_MS = 8000;
 const REASON_MAX = 250; // characters; the API takes 1,024 bytes
@@ -95,13 +96,19 @@ export function incidentOrders(app, { id, acknowledged, resolved_at: resolved })
     path: `incidents/${id}/ack`, effect: 'You are working on it: nobody is alerted for it again.' });
 }
 
-export function nodeOrders(app, { name, steered, admin }) {
+export function nodeOrders(app, node) {
+  const { name, steered, admin } = node;
+  if (!app.user) return h('div.foot', h('a', { href: '#/signin' }, 'Sign in to restart or drain it'));
   if (!mayAct(app)) return null;
+  if (node.stop) {
+    return h('div.foot', button(app, { verb: 'Start', question: `Start ${name}?`, path: 'start',
+      body: { name }, effect: 'It gets requests again once it is healthy.' }));
+  }
   const path = `nodes/${encodeURIComponent(name)}`;
   const isLast = app.fleet.services.some((one) => one.total === 1 && one.nodes[0]?.name === name);
   return h('div.foot',
-    button(app, { verb: 'Restart', question: `Restart ${name}?`, path: 'restart',
-      body: { names: [name], cut_requests: !steered }, guardsAt: `${path}/why`,
+    (runsAs(node) || node.parts) && button(app, { verb: 'Restart', question: `Restart ${name}?`,
+      path: 'restart', body: { names: [name], cut_requests: !steered }, guardsAt: `${path}/why`,
       effect: steered ? 'Its running requests may finish first.' : 'Its running requests are cut.' }),
     steered && (admin === 'in_service'
       ? button(app, { verb: 'Drain', question: `Drain ${name}?`,

@@ -44,7 +44,7 @@ core::ApiRole role_needed(const std::string& method, const std::string& path) {
       {"whoami", {Viewer, Admin}},         {"accept", {Viewer, Operator}},
       {"traffic", {Viewer, Admin}},        {"requests", {Viewer, Operator}},
       {"stop", {Viewer, Operator}},        {"start", {Viewer, Operator}},
-      {"hosts", {Viewer, Operator}}};
+      {"hosts", {Viewer, Operator}},       {"report", {Viewer, Admin}}};
   const bool reads = method == "GET" || method == "HEAD";
   const std::vector<std::string> parts = parts_of(path);
   if (parts.empty() || parts[0] != "v1") return reads ? None : Admin;  // page, health, metrics

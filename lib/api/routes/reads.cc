@@ -17,6 +17,7 @@
 #include "api/views/incident_story.h"
 #include "api/views/node_details.h"
 #include "api/views/overview.h"
+#include "api/views/report_view.h"
 #include "api/views/rollout_views.h"
 #include "api/views/slo_views.h"
 #include "api/views/views.h"
@@ -159,6 +160,7 @@ Result<ordered_json> view_of(const Question& question, const Reading& reading) {
   }
   const auto [kind, id, verb] = target_of(question.path);
   if (!id && kind == "incidents") return incidents_view(state, question);
+  if (kind == "report") return report_view(state, question, id.value_or(""));
   if (!id) return all_things(reading, kind);
   if (verb.empty()) return one_thing(reading, kind, *id, question.whole);
   if (verb == "why") return why(reading, *id);

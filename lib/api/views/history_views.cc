@@ -35,14 +35,15 @@ ordered_json fault_view(const core::EarlierFault::Times& times, const std::strin
           {"mttr_ms", resolved_at ? ordered_json(times.mttr_ms) : ordered_json()}};
 }
 
-/// The newest comes first.
-ordered_json faults_view(const core::Incident& incident) {
+/// Those that were open at `since` or later. The newest comes first.
+ordered_json faults_view(const core::Incident& incident, core::WallTime since = {}) {
   ordered_json list = ordered_json::array();
   list.push_back(fault_view(
       {incident.verdict, incident.fault_at, incident.detected_at, incident.mttr_ms.value_or(0)},
       incident.reason, incident.resolved_at));
   for (const core::EarlierFault& fault : incident.earlier_faults | std::views::reverse) {
-    if (fault.times) list.push_back(fault_view(*fault.times, fault.reason, fault.ended));
+    if (fault.times && fault.ended >= since)
+      list.push_back(fault_view(*fault.times, fault.reason, fault.ended));
   }
   return list;
 }
@@ -153,10 +154,7 @@ Result<ordered_json> incidents_view(const core::State& state, const Question& qu
     }
     ordered_json view = incident_view(incident);
     view["part_of"] = part_of_view(state, incident);
-    auto& faults = view["faults"].get_ref<ordered_json::array_t&>();
-    std::erase_if(faults, [since = to_string(filter.since)](const ordered_json& fault) {
-      return !fault["resolved_at"].is_null() && fault["resolved_at"] < since;
-    });
+    view["faults"] = faults_view(incident, filter.since);
     list.push_back(std::move(view));
   }
   return ordered_json{{"incidents", std::move(list)}, {"next_before", std::move(next)}};

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "core/model/harm.h"
 #include "core/model/gateway/tokens_due.h"
 #include "core/model/server_view.h"
 #include "core/model/time.h"
@@ -96,6 +97,11 @@ struct DirectorLook {
   /// `asked` and `unanswered` count users' requests, and ServerCounts counts attempts.
   bool rescues = false;
   std::uint64_t waiting = 0;  // requests that wait at the gateway because no server can take them
+  // Also only of the gateway, as in Asked:
+  std::uint64_t saved = 0;
+  std::uint64_t open = 0;
+  bool after_crash = false;
+  std::vector<HarmSpell> spells{};
 };
 
 }  // namespace fettle::core

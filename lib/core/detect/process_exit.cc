@@ -15,8 +15,8 @@ void ProcessExit::update(const std::optional<EndedProcess>& ended, bool served) 
   ended_->failed_worker = ended->failed_worker;
   // Each new text costs a log entry, so a cause is only ever replaced by one that says more.
   if (ended->cause.kind > ended_->cause.kind) ended_->cause = ended->cause;
-  down_ = down_ || ended_->failed_worker ||
-          (ended_->is_server && (crashed() || (served_ && !ended_->gone)));
+  const bool has_left = served_ && (!ended_->gone || ended->is_replaced);
+  down_ = down_ || ended_->failed_worker || (ended_->is_server && (crashed() || has_left));
 }
 
 void ProcessExit::port_tried(Time at, bool accepts) {

@@ -14,7 +14,7 @@
 
 namespace fettle::core {
 
-/// A main process that was seen alive, and has no successor yet.
+/// A main process that was seen alive, and whose successor is not watched yet.
 struct EndedProcess {
   int pid = 0;
   bool gone = false;  // false: it is still ending, and may hold its sockets
@@ -23,6 +23,8 @@ struct EndedProcess {
   bool failed_worker = false;
   /// It is no wrapper, and no second instance that lost the port to another.
   bool is_server = true;
+  /// Its runtime's restart policy has started another, which shows a crash of unknown cause too.
+  bool is_replaced = false;
 };
 
 class ProcessExit {

@@ -33,7 +33,7 @@ double SlotProgress::running() const {
 
 StepFacts SlotProgress::step() const {
   StepFacts step{.from_slots = true, .silent = silent_};
-  bool reads = silent_;  // any slot may have got a prompt since the last response
+  bool reads = false;
   double in_batch = 0;
   for (const Slot& slot : slots_) {
     if (!slot.busy && !silent_) continue;
@@ -43,7 +43,8 @@ StepFacts SlotProgress::step() const {
     reads = true;
     in_batch += slot.held.value_or(0) - slot.read.value_or(0);
   }
-  if (reads) step.prompt_tokens = std::max(batch_tokens_, in_batch);
+  step.assumes_prompt = silent_ && !reads;  // any slot may have got one since the last response
+  if (reads || silent_) step.prompt_tokens = std::max(batch_tokens_, in_batch);
   return step;
 }
 

@@ -6,13 +6,6 @@
 #include "base/bytes.h"
 
 namespace fettle::core {
-namespace {
-
-bool is_same_origin(const RequestOrigin& one, const RequestOrigin& other) {
-  return one.client == other.client && one.target == other.target && one.bytes == other.bytes;
-}
-
-}  // namespace
 
 void UserRequests::watch(const DirectorWatch& watch, Time at) {
   source_ = stable_hash(encode(watch.options));
@@ -22,13 +15,6 @@ void UserRequests::watch(const DirectorWatch& watch, Time at) {
   versions_.watch(fresh, watch.compare, at);
   diverts_ = watch.diverts;
   judge_.watch(watch, at);
-  for (const auto& [node, server] : servers_) {
-    const bool bad = watch.bad.contains(node);
-    BalancerRecord& requests = *judge_.requests_at(server);
-    requests.losses.judged(bad, at);
-    requests.saves.judged(bad, at);
-    if (bad) last_bad_ = server;
-  }
 }
 
 bool UserRequests::probed(const Sample& sample, Outcome counted) {
@@ -97,13 +83,17 @@ DirectorView UserRequests::take(const DirectorLook& look, const Log& log, Time b
     const std::string& address = server.view.address.empty() ? name : server.view.address;
     if (parse_address(address) && !address.starts_with("0.0.0.0:")) view.others[name] = address;
   }
-  add_counts(view, now);
+  add_saves(view, now);
   view.compared = versions_.said(now);
   if (std::exchange(starved_at_, look.process) != look.process) starved_ = 0;
   view.asked = {.source = source_,
                 .process = stable_hash(look.process),
                 .requests = look.asked,
-                .lost = look.unanswered + starved_};
+                .lost = look.unanswered + starved_,
+                .spells = spells_of(look, now),
+                .saved = look.saved,
+                .open = look.open,
+                .after_crash = look.after_crash};
   return view;
 }
 
@@ -112,7 +102,7 @@ DirectorView UserRequests::failed(const std::string& why, Time now) {
   judge_.poll_failed(now);
   record().polled({}, false, now);
   DirectorView view{.problem = why};
-  add_counts(view, now);
+  add_saves(view, now);
   return view;
 }
 
@@ -161,52 +151,39 @@ void UserRequests::ended(const std::string& server, const EndedRequest& request,
   // It counts against no node, but its user has lost it.
   if (request.killed && !request.is_attempt)
     loss = request.status >= kFirstServerError ? Loss::Failed : Loss::Cut;
-  BalancerRecord* requests = judge_.requests_at(server);
-  const auto before = std::exchange(left_, std::nullopt);
-  if (!loss || requests == nullptr) return;
-  if (request.is_attempt && request.ending == Ending::Left) left_ = request;
-  const bool is_second_attempt = left_ && before && before->server != request.server &&
-                                 is_same_origin(before->origin, request.origin);
-  if (!is_second_attempt) requests->losses.lost(*loss, at);
+  // The gateway gathers its own losses, but only the judge knows what is late.
+  const bool is_gathered = (rescues_ || request.is_attempt) && loss != Loss::Late;
+  if (loss && !is_gathered && judge_.requests_at(server) != nullptr)
+    harm_.add(server, at, at, {.lost = Losses::one(*loss)}, at);
 }
 
-/// A request without a failed attempt counts for a node whose absence it met.
 void UserRequests::rescued(const RescuedRequest& request, Time at) {
   record().rescued(request, at);
-  BalancerRecord* requests =
-      judge_.requests_at(request.server.empty() ? last_bad_ : request.server);
-  const auto attempt = std::exchange(left_, std::nullopt);
-  if (!is_saved(request.result)) {
-    if (requests != nullptr && !(attempt && is_same_origin(attempt->origin, request.origin)))
-      requests->losses.lost(request.had_begun ? Loss::Cut : Loss::Failed, at);
-    return;
-  }
-  const Saves one{.moved = request.result == Rescue::Moved ? 1U : 0U,
-                  .continued = request.result == Rescue::Continued ? 1U : 0U,
-                  .waited = request.result == Rescue::Waited ? 1U : 0U};
+  if (!is_saved(request.result)) return;
   if (saved_ == told_saved_) first_untold_at_ = at;
-  saved_ += one;
+  saved_ += {.moved = request.result == Rescue::Moved ? 1U : 0U,
+             .continued = request.result == Rescue::Continued ? 1U : 0U,
+             .waited = request.result == Rescue::Waited ? 1U : 0U};
   saved_at_ = at;
-  if (requests != nullptr) requests->saves.saved(one, at);
 }
 
-void UserRequests::add_counts(DirectorView& view, Time now) {
-  if (now - told_at_ >= kTellsEvery) {
-    told_at_ = now;
-    told_.clear();
-    told_saves_.clear();
-    for (const auto& [node, server] : servers_) {
-      const Losses& lost = judge_.requests_at(server)->losses.losses();
-      if (lost.all() > 0) told_.emplace(node, lost);
-      const Saves& saves = judge_.requests_at(server)->saves.saves();
-      if (saves.all() > 0) told_saves_.emplace(node, saves);
-    }
-  }
+void UserRequests::add_saves(DirectorView& view, Time now) {
   if (now - saved_at_ >= kSavesSettleIn || now - first_untold_at_ >= kSavesToldWithin)
     told_saved_ = saved_;
-  view.lost = told_;
-  view.saved_at = told_saves_;
   view.saved = told_saved_;
+}
+
+std::vector<HarmSpell> UserRequests::spells_of(const DirectorLook& look, Time now) const {
+  std::vector<HarmSpell> spells = look.spells;
+  spells.append_range(harm_.spells(now));
+  if (spells.size() > kHarmSpellsMax) spells.resize(kHarmSpellsMax);
+  if (spells.empty()) return spells;
+  std::map<std::string_view, std::string_view> nodes;  // by server
+  for (const auto& [node, server] : servers_) nodes[server] = node;
+  for (HarmSpell& spell : spells) {
+    if (nodes.contains(spell.place)) spell.place = nodes.at(spell.place);
+  }
+  return spells;
 }
 
 UsersSay UserRequests::say(const std::string& node, Time at) const {

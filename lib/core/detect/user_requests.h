@@ -1,7 +1,7 @@
 // UserRequests: how the requests of a service's users fare at one director of it. Its looks and the
 // lines of its log go in; what the group is told comes out, and a word on each node for the probe
-// `traffic`. RequestJudge judges the nodes, VersionJudge a rollout; LossCount counts what a fault
-// costs. Pure; it has no clock.
+// `traffic`. RequestJudge judges the nodes, VersionJudge a rollout; HarmLog gathers what faults
+// cost. Pure; it has no clock.
 //
 // Without a log, or while few requests are written there, the director's counters must do.
 #pragma once
@@ -18,15 +18,13 @@
 #include "core/detect/usual_kind.h"
 #include "core/detect/versions.h"
 #include "core/model/director_view.h"
-#include "core/model/losses.h"
+#include "core/model/harm.h"
 #include "core/model/sample.h"
 
 namespace fettle::core {
 
 class UserRequests {
  public:
-  /// Losses are told so often: each change is an entry in the group's log.
-  static constexpr Duration kTellsEvery = std::chrono::seconds(1);
   /// Each change of DirectorView::saved is an event. It is told once no request has been saved for
   /// kSavesSettleIn, and at the latest after kSavesToldWithin.
   static constexpr Duration kSavesSettleIn = std::chrono::seconds(2);
@@ -93,7 +91,9 @@ class UserRequests {
   void ended(const std::string& server, const EndedRequest& request, Time at);
   bool has_backup(const DirectorLook& look) const;
   bool is_busy(Time now) const;
-  void add_counts(DirectorView& view, Time now);
+  void add_saves(DirectorView& view, Time now);
+  /// Those of the gateway and of `harm_`, with nodes in the place of servers.
+  std::vector<HarmSpell> spells_of(const DirectorLook& look, Time now) const;
 
   std::map<std::string, std::string> servers_;  // by node
   UsualKind kind_;
@@ -110,17 +110,11 @@ class UserRequests {
   CountedRequests counted_;
   std::uint64_t source_ = 0;  // names what is looked at
   LogHearing hearing_;
-  std::map<std::string, Losses> told_;       // by node
-  std::map<std::string, Saves> told_saves_;  // by node
-  Time told_at_;
+  HarmLog harm_;  // what the load balancer does not gather itself
   Saves saved_, told_saved_;  // in all
   Time saved_at_, first_untold_at_;
   std::uint64_t starved_ = 0;  // requests that a load balancer does not count as lost
   std::string starved_at_;     // its process
-  std::string last_bad_;       // a server with a bad verdict, or the last that had one
-  /// The gateway's newest report, if that is of an attempt whose client has left, and was counted
-  /// as a loss. Its reports of the same request follow at once.
-  std::optional<EndedRequest> left_;
   std::uint64_t heard_ = 0;
   bool logged_ = false;  // each request is heard of
   bool deaf_ = false;

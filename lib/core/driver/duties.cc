@@ -8,7 +8,6 @@
 #include "core/driver/level_policy.h"
 #include "core/engine/discovery.h"
 #include "core/engine/usable.h"
-#include "core/health/gateway_traffic.h"
 #include "core/health/verdicts.h"
 #include "core/paging/outbox.h"
 #include "core/repair/attempts.h"
@@ -226,10 +225,10 @@ bool Duties::hears(const command::ReportDirectors& report) {
   return hearing_.is_due();
 }
 
+/// The counts of all hosts share one entry. A lost leader takes at most this time's with it.
 void Duties::tell_asked(Time now) {
-  const Duration waited = now - asked_told_;
-  if (waited < kGatewayCountsEvery) return;
-  if (waited < kAskedEvery && (asked_.empty() || !awaits_gateway_traffic(engine_.state()))) return;
+  constexpr Duration kAskedEvery = std::chrono::seconds(1);
+  if (asked_.empty() || now - asked_told_ < kAskedEvery) return;
   asked_told_ = now;
   for (auto& [host, asked] : std::exchange(asked_, {})) {
     hearing_.take(command::ReportDirectors{host, {}, std::move(asked)});

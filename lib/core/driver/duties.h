@@ -58,8 +58,6 @@ class Duties {
   static constexpr Duration kFactsAgainAfter = std::chrono::seconds(2);
   /// One agent says something new of itself at most so often: each time every voter works.
   static constexpr Duration kNewFactsEvery = std::chrono::seconds(5);
-  /// How many requests came is told so often, of all services of a host in one entry.
-  static constexpr Duration kAskedEvery = std::chrono::minutes(1);
   /// Opinions of one observer, and answers, that wait until this member leads surely.
   static constexpr std::size_t kEarlyMax = 4096;
   /// Answers that are remembered as known: a host that is asked again while its answer is on its

@@ -75,8 +75,10 @@ std::optional<command::Heard> Hearing::next() {
   move_some(waiting_.answers, on_way_->answers, words);
   move_views(words);
   move_some(waiting_.replicas, on_way_->replicas, words);
-  std::size_t counts = kCountsMax;
-  move_some(waiting_.asked, on_way_->asked, counts);
+  for (std::size_t counts = 0; counts < kCountsMax && !waiting_.asked.empty();) {
+    counts += 1 + waiting_.asked.begin()->second.spells.size();
+    on_way_->asked.insert(waiting_.asked.extract(waiting_.asked.begin()));
+  }
   words += kept;
   move_some(waiting_.opinions, on_way_->opinions, words);
   return told(*on_way_);

@@ -16,6 +16,8 @@ namespace {
 using Absence = GatewayTraffic::Absence;
 
 constexpr std::uint64_t kHourMs = 3'600'000;
+/// Hosts' counts of requests enter the log at least so often.
+constexpr Duration kGatewayCountsEvery = std::chrono::seconds(3);
 /// The usual rate is that of about this time.
 constexpr Duration kUsualOver = std::chrono::minutes(10);
 /// And of at least half so many requests, at all gateways together.
@@ -200,16 +202,6 @@ Time gateway_traffic_due(const State& state) {
     }
   }
   return due;
-}
-
-bool awaits_gateway_traffic(const State& state) {
-  const auto lacks_count = [&](const ServiceSpec& service) {
-    const auto history = state.histories.find(service.name);
-    return gateway_traffic::has_several(state, service) && history != state.histories.end() &&
-           history->second.gateways.size() < director_hosts(state, service).size();
-  };
-  return gateway_traffic_due(state) != kNever ||
-         std::ranges::any_of(state.spec.services, lacks_count);
 }
 
 std::string lost_host_text(const State& state, const std::string& host) {

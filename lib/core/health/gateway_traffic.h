@@ -11,16 +11,11 @@
 
 namespace fettle::core {
 
-/// Hosts' counts of requests enter the log so often while awaits_gateway_traffic().
-inline constexpr Duration kGatewayCountsEvery = std::chrono::seconds(3);
-
 /// `more` requests have ended at the gateway on `host`.
 void count_gateway_requests(Applying& ap, const std::string& service, const std::string& host,
                             std::uint64_t more);
 void watch_gateway_traffic(Applying& ap, const ServiceSpec& service);
 Time gateway_traffic_due(const State& state);
-/// A decision needs fresh counts, or a gateway has not been counted yet.
-bool awaits_gateway_traffic(const State& state);
 
 /// The reason of the incident about a lost member. It names the host's gateway.
 std::string lost_host_text(const State& state, const std::string& host);

@@ -6,26 +6,21 @@
 
 #include "core/health/director_hosts.h"
 #include "core/health/gateway_downtime.h"
-#include "core/health/gateway_traffic.h"
 #include "core/health/incidents.h"
+#include "core/health/ledger.h"
 #include "core/health/outage_reports.h"
 #include "core/health/outages.h"
+#include "core/health/request_counts.h"
+#include "core/health/serving.h"
 #include "core/health/verdicts.h"
+#include "core/state/in_place.h"
 
 namespace fettle::core {
 namespace {
 
 constexpr std::array kScales{kDays, kHours, kMoments};
-/// More than any director answers between two reports: a host that tells of more is wrong.
-constexpr std::uint64_t kAskedMax = 1'000'000'000;
 /// A fault is not older than this when it is seen.
 constexpr Duration kSeenWithin = std::chrono::minutes(10);
-
-History& history_of(State& state, const std::string& service) {
-  History& history = state.histories[service];
-  if (history.since.ms == 0) history.since = state.wall;
-  return history;
-}
 
 /// Drops the oldest tallies, but first those that a wrong clock dated far after `at`.
 void trim(std::map<std::int64_t, Tally>& tallies, const Stretches& stretches, WallTime at) {
@@ -35,23 +30,17 @@ void trim(std::map<std::int64_t, Tally>& tallies, const Stretches& stretches, Wa
   }
 }
 
-void add(History& history, WallTime at, const Tally& more) {
-  for (const Stretches& stretches : kScales) {
-    auto& tallies = history.*stretches.tallies;
-    tallies[at.ms / stretches.ms] += more;
-    trim(tallies, stretches, at);
-  }
-}
-
 /// Nobody of the service answered from `from` to `to`.
-void add_down(History& history, WallTime from, WallTime to, bool of_gateway) {
+void add_down(History& history, WallTime from, WallTime to, bool of_gateway,
+              bool is_planned = false) {
   for (const Stretches& stretches : kScales) {
     auto& tallies = history.*stretches.tallies;
     const std::int64_t kept = std::int64_t(stretches.kept) * stretches.ms;
     for (std::int64_t at = std::max(from.ms, to.ms - kept); at < to.ms;) {
       const std::int64_t end = std::min(to.ms, (at / stretches.ms + 1) * stretches.ms);
       const auto ms = std::uint64_t(end - at);
-      tallies[at / stretches.ms] += {.down_ms = ms, .gateway_down_ms = of_gateway ? ms : 0};
+      tallies[at / stretches.ms] += {
+          .down_ms = ms, .gateway_down_ms = of_gateway ? ms : 0, .planned_ms = is_planned ? ms : 0};
       at = end;
     }
     trim(tallies, stretches, to);
@@ -79,7 +68,9 @@ WallSpan open_span(const State& state, const History& history) {
 void end_downtime(const State& state, History& history, Duration ago = Duration{0}) {
   WallSpan span = open_span(state, history);
   span.to.ms = std::max(span.from.ms, span.to.ms - to_ms(ago));
-  add_down(history, span.from, span.to, std::exchange(history.gateway_down, false));
+  add_down(history, span.from, span.to, std::exchange(history.gateway_down, false),
+           std::exchange(history.planned_down, false));
+  close_downtime(history, span.to);
   if (state.level >= kGateGatewayDowntime) unite(history.counted, span);
   history.down_since.reset();
   history.up_since = state.now;
@@ -99,6 +90,15 @@ Duration failed_ago(const State& state, const NodeState& node) {
     return std::chrono::milliseconds(state.wall.ms - node.admin_since.ms);
   }
   return node.unsent_since.ns == 0 ? Duration{0} : state.now - node.unsent_since;
+}
+
+/// No node serves because an operator has stopped, restarted or taken out the last one.
+bool is_planned_downtime(const State& state, const std::string& service, const Incident* outage) {
+  if (state.level < kGateTrueReports || somebody_serves(state, service)) return false;
+  const bool is_down = outage != nullptr && outage->verdict == Verdict::Down;
+  if (is_service_paused(state, service)) return true;
+  if ((is_down && !outage->planned) || has_open_fault(state, service)) return false;
+  return is_down || is_owners_gap(state, service) || is_gap_planned(state, service);
 }
 
 Tally tally_of(const Incident& incident) {
@@ -131,6 +131,11 @@ Tally& Tally::operator+=(const Tally& more) {
   acknowledged += more.acknowledged;
   acknowledged_ms += more.acknowledged_ms;
   gateway_down_ms += more.gateway_down_ms;
+  planned_ms += more.planned_ms;
+  planned_stops += more.planned_stops;
+  estimated += more.estimated;
+  saved += more.saved;
+  longest_wait_ms = std::max(longest_wait_ms, more.longest_wait_ms);
   return *this;
 }
 
@@ -149,25 +154,20 @@ Tally& Tally::operator-=(const Tally& less) {
   return *this;
 }
 
-void take_asked(Applying& ap, const std::string& host, const std::string& service,
-                const Asked& asked) {
-  History& history = history_of(ap.state, service);
-  const auto [known, first] = history.asked.emplace(host, asked);
-  Asked& before = known->second;
-  if (first) count_gateway_requests(ap, service, host, 0);
-  if (first || asked.seen < before.seen) return;  // what came before is not known; a late word
-  const bool goes_on = before.process == asked.process;
-  const bool anew = before.source != asked.source ||
-                    (goes_on && (asked.requests < before.requests || asked.lost < before.lost));
-  const Asked more{.requests = asked.requests - (goes_on ? before.requests : 0),
-                   .lost = asked.lost - (goes_on ? before.lost : 0)};
-  if (goes_on && more.requests == 0) return;  // what was lost without one is told with the next
-  before = asked;
-  if (anew || more.requests == 0 || more.requests > kAskedMax) return;
-  count_gateway_requests(ap, service, host, more.requests);
-  add(history, ap.state.wall,
-      {.requests = more.requests, .lost = std::min(more.lost, more.requests)});
-  ap.touched.insert(service);
+History& history_of(State& state, const std::string& service) {
+  History& history = state.histories[service];
+  if (history.since.ms == 0) history.since = state.wall;
+  if (history.detailed_since.ms == 0 && state.level >= kGateTrueReports)
+    history.detailed_since = state.wall;
+  return history;
+}
+
+void add_tally(History& history, WallTime at, const Tally& more) {
+  for (const Stretches& stretches : kScales) {
+    auto& tallies = history.*stretches.tallies;
+    tallies[at.ms / stretches.ms] += more;
+    trim(tallies, stretches, at);
+  }
 }
 
 Duration unserved_for(const State& state, const std::string& service) {
@@ -183,19 +183,30 @@ void note_serving(Applying& ap, const std::string& service) {
   History& history = history_of(ap.state, service);
   const Incident* outage = open_outage(ap.state, service);
   const std::optional<Time> no_gateway = gateways_down_since(ap.state, *ap.service(service));
-  const bool down = no_gateway || (outage != nullptr && outage->verdict == Verdict::Down) ||
+  const bool planned = !no_gateway && is_planned_downtime(ap.state, service, outage);
+  const bool down = no_gateway || planned ||
+                    (outage != nullptr && outage->verdict == Verdict::Down) ||
                     is_owners_gap(ap.state, service);
   const bool was_down = history.down_since.has_value();
-  if (down == was_down && no_gateway.has_value() == history.gateway_down) return;
+  const bool was_outage = was_down && !history.planned_down;
+  if (down == was_down && no_gateway.has_value() == history.gateway_down &&
+      planned == history.planned_down)
+    return;
   const bool may_have_lapsed = !down && !history.gateway_down;
-  if (was_down)
-    end_downtime(ap.state, history,
-                 may_have_lapsed ? reported_lapse(ap.state, service) : Duration{0});
+  const auto ended_ago = [&] {
+    return std::max(reported_lapse(ap.state, service), served_for(ap.state, service));
+  };
+  if (was_down) end_downtime(ap.state, history, may_have_lapsed ? ended_ago() : Duration{0});
   if (!down) return;
   history.gateway_down = no_gateway.has_value();
+  history.planned_down = planned;
   history.down_since = std::max(
       no_gateway ? *no_gateway : ap.state.now - unserved_for(ap.state, service), history.up_since);
-  if (!was_down) add(history, open_span(ap.state, history).from, {.outages = 1});
+  const WallTime from = open_span(ap.state, history).from;
+  if (planned) add_tally(history, from, {.planned_stops = 1});
+  if (!planned && !was_outage) add_tally(history, from, {.outages = 1});
+  if (!no_gateway)
+    open_downtime(ap, service, planned ? RowKind::PlannedStop : RowKind::Outage, from);
 }
 
 void note_gateway_downtime(Applying& ap, const ServiceSpec& service, const std::string& host) {
@@ -223,7 +234,7 @@ void note_gateway_downtime(Applying& ap, const ServiceSpec& service, const std::
   const Time ended = state.now - std::chrono::milliseconds(state.wall.ms - span.to.ms);
   history.up_since = std::max(history.up_since, ended);
   if (!is_new) return;
-  add(history, span.from, {.outages = 1});
+  add_tally(history, span.from, {.outages = 1});
   const std::int64_t ms = span.to.ms - span.from.ms;
   ap.happened({.kind = "gateway.was_down",
                .service = service.name,
@@ -235,12 +246,12 @@ void note_gateway_downtime(Applying& ap, const ServiceSpec& service, const std::
 void note_partial_downtime(State& state, const std::string& service, Duration length, bool begins) {
   History& history = history_of(state, service);
   add_down(history, WallTime{state.wall.ms - to_ms(length)}, state.wall, true);
-  if (begins) add(history, state.wall, {.outages = 1});
+  if (begins) add_tally(history, state.wall, {.outages = 1});
 }
 
 void note_mended(State& state, const Incident& incident) {
   if (!counts(state, incident)) return;
-  add(history_of(state, incident.service), *incident.resolved_at, tally_of(incident));
+  add_tally(history_of(state, incident.service), *incident.resolved_at, tally_of(incident));
 }
 
 void note_unmended(State& state, const Incident& incident) {
@@ -258,8 +269,15 @@ void forget_histories(Applying& ap) {
                 [&](const auto& history) { return ap.service(history.first) == nullptr; });
   for (auto& [name, history] : ap.state.histories) {
     const ServiceSpec& service = *ap.service(name);
-    std::erase_if(history.asked,
-                  [&](const auto& host) { return !has_director(ap.state, service, host.first); });
+    const auto has_left = [&](const auto& one) {
+      return !has_director(ap.state, service, one.first);
+    };
+    std::erase_if(history.asked_at, [&](const auto& one) {
+      if (has_left(one) && ap.state.lost.contains(one.first))
+        add_tally(history, one.second, cut_with_gateway(history, one.first));
+      return has_left(one);
+    });
+    std::erase_if(history.asked, has_left);
   }
 }
 

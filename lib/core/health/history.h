@@ -1,6 +1,6 @@
 // History: what is kept of how each service fared, long after its incidents are forgotten: days for
 // more than a year, hours for two days, five minutes each for six hours. `fettle slo` goes by it
-// (core/health/slo.h). Steps of apply().
+// (core/health/slo.h). request_counts.h adds the requests, and ledger.h the rows. Steps of apply().
 #pragma once
 
 #include <string>
@@ -23,9 +23,10 @@ inline constexpr Stretches kDays{&History::days, 86'400'000, 400};
 inline constexpr Stretches kHours{&History::hours, 3'600'000, 49};
 inline constexpr Stretches kMoments{&History::moments, 300'000, 73};
 
-/// What a director's host has counted by now.
-void take_asked(Applying& ap, const std::string& host, const std::string& service,
-                const Asked& asked);
+/// It begins now if the service has none.
+History& history_of(State& state, const std::string& service);
+void add_tally(History& history, WallTime at, const Tally& more);
+
 /// How long ago the last of its servers failed, or its reported outage began.
 Duration unserved_for(const State& state, const std::string& service);
 /// Keeps since when nobody of the service answers, or for how long nobody did.

@@ -10,6 +10,7 @@
 #include "core/health/hangs.h"
 #include "core/health/history.h"
 #include "core/health/host_reports.h"
+#include "core/health/ledger.h"
 #include "core/health/measurements.h"
 #include "core/health/observed.h"
 #include "core/health/outage_reports.h"
@@ -226,6 +227,7 @@ void open(Applying& ap, const std::string& name, NodeState& node, Verdict before
   incident.work = work;
   incident.planned = planned;
   count_fall(ap.state, incident, node, before);
+  record_fault(ap, incident);
   tell_opened(ap, incident,
               name + " is " + std::string(to_string(node.verdict)) + ": " + node.reason +
                   times(incident.falls));
@@ -243,7 +245,7 @@ void resolve(Applying& ap, NodeState& node, const std::string& why, Duration cal
   Incident& incident = ap.state.incidents.at(*node.incident);
   node.incident.reset();
   node.waits_until = Time{};
-  end_incident(ap, incident, why, calm);
+  end_incident(ap, incident, why, calm, passes_for(ap.state, node));
 }
 
 /// A director does not send to a healthy server yet: it may only wait for a check of its own, as
@@ -324,6 +326,7 @@ void end_incident(Applying& ap, Incident& incident, const std::string& why, Dura
   incident.ended = why;
   incident.relapse_until = ap.state.now + calm;
   note_mended(ap.state, incident);
+  close_fault(ap.state, incident);
   ap.touched.insert(incident.service);
   note(ap, incident.id, "incident.resolved", why);
   ap.happened({.kind = "incident.resolved",
@@ -354,6 +357,7 @@ void verdict_changed(Applying& ap, const std::string& name, Verdict before) {
   Incident& incident = ap.state.incidents.at(*node.incident);
   if (is_bad(node.verdict)) describe(ap, incident, node);
   if (node.verdict == Verdict::Down) date_back(ap.state, incident, node);
+  if (is_bad(node.verdict)) record_fault(ap, incident);
   count_fall(ap.state, incident, node, before);
   note(ap, incident.id, "verdict.changed",
        std::string(to_string(before)) + " to " + std::string(to_string(node.verdict)) +
@@ -370,6 +374,7 @@ void fault_changed(Applying& ap, const std::string& name) {
   // The restart of a hung node kills its process. The hang stays the incident's cause.
   if (node.cause != Outcome::Exited || !is_being_restarted(ap.state, name)) {
     describe(ap, incident, node);
+    record_fault(ap, incident);
   }
   // People may have been told to restart it.
   if (needs_more_than_restart(node) || is_wrong_after_start(ap.state, node.cause)) {
@@ -448,7 +453,10 @@ void end_for_good(State& state, std::optional<IncidentId> id) {
 
 void move_incident(State& state, const NodeState& node, const std::string& service) {
   end_for_good(state, node.last_incident);
-  if (node.incident) state.incidents.at(*node.incident).service = service;
+  if (!node.incident) return;
+  Incident& incident = state.incidents.at(*node.incident);
+  if (incident.service != service) close_fault(state, incident);
+  incident.service = service;
 }
 
 Incident* open_outage(State& state, const std::string& service) {
@@ -496,7 +504,8 @@ void update_outage(Applying& ap, const std::string& service) {
                               "failure, 5 minutes ago";
       return end_incident(ap, *outage, why, kCalm, ago);
     }
-    return end_incident(ap, *outage, service + " responds again", kCalm);
+    return end_incident(ap, *outage, service + " responds again", kCalm,
+                        served_for(ap.state, service));
   }
   const Verdict now = nobody ? Verdict::Down : Verdict::Degraded;
   if (!nobody && now != outage->verdict) keep_earlier_fault(ap.state, *outage);

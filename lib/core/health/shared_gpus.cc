@@ -34,6 +34,14 @@ bool includes_gpu(std::string_view named, std::string_view gpu) {
 
 }  // namespace
 
+bool has_gpu_fault(const State& state, const std::string& node) {
+  const NodeState& known = state.nodes.at(node);
+  if (state.level < kGateTrueReports || known.verdict != Verdict::Down || !known.incident)
+    return false;
+  const Outcome cause = state.incidents.at(*known.incident).cause;
+  return cause == Outcome::GpuLost || cause == Outcome::GpuFault;
+}
+
 bool share_a_gpu(const State& state, const NodeSpec& one, const NodeSpec& other) {
   const std::set<std::string> gpus = known_gpus(state, one);
   return !gpus.empty() && std::ranges::any_of(known_gpus(state, other), [&](const auto& gpu) {

@@ -9,6 +9,8 @@
 #include "core/health/history.h"
 #include "core/health/observed.h"
 #include "core/health/quiet.h"
+#include "core/health/request_counts.h"
+#include "core/health/standing.h"
 #include "core/health/troubles.h"
 
 namespace fettle::core {
@@ -16,10 +18,6 @@ namespace {
 
 constexpr double kMillion = 1e6;
 constexpr std::int64_t kMsPerHour = 3'600'000;
-
-const Stretches& stretches_for(std::int64_t ms) {
-  return ms <= 6 * kMsPerHour ? kMoments : ms <= 48 * kMsPerHour ? kHours : kDays;
-}
 
 /// So many times as fast as the budget lasts, in both times: a short one, so that it ends soon
 /// after the trouble, and a long one, so that a moment is none. The rates are those of Google's
@@ -90,6 +88,10 @@ std::optional<double> each(std::uint64_t ms, std::uint64_t times) {
 
 }  // namespace
 
+const Stretches& stretches_for(std::int64_t ms) {
+  return ms <= 6 * kMsPerHour ? kMoments : ms <= 48 * kMsPerHour ? kHours : kDays;
+}
+
 std::optional<std::uint32_t> allowed_loss(std::string_view availability) {
   constexpr std::uint32_t kLeast = 50, kMost = 99, kWhole = 1'000'000;
   constexpr std::size_t kDigits = 4;  // behind the point
@@ -125,12 +127,20 @@ std::optional<double> Fared::of_time() const {
   return 1 - std::min(1.0, double(sum.down_ms) / double(ms));
 }
 
+std::optional<double> Fared::of_time_without_planned() const {
+  const double meant_ms = double(ms) - double(sum.planned_ms);
+  if (meant_ms <= 0) return std::nullopt;
+  return 1 - std::min(1.0, double(sum.down_ms - sum.planned_ms) / meant_ms);
+}
+
 std::optional<double> Fared::ms_between() const {
   const auto all = std::uint64_t(std::max<std::int64_t>(ms, 0));
   return each(all - std::min(all, sum.down_ms), sum.outages);
 }
 
-std::optional<double> Fared::ms_down() const { return each(sum.down_ms, sum.outages); }
+std::optional<double> Fared::ms_down() const {
+  return each(sum.down_ms - sum.planned_ms, sum.outages);
+}
 
 double Fared::spent(std::uint32_t allowed) const {
   const auto [lost, all] = loss();
@@ -139,7 +149,7 @@ double Fared::spent(std::uint32_t allowed) const {
 
 std::pair<std::uint64_t, std::uint64_t> Fared::loss() const {
   if (sum.requests > 0) return {sum.lost + refused(), sum.requests + refused()};
-  return {sum.down_ms, std::uint64_t(std::max<std::int64_t>(window_ms, 0))};
+  return {sum.down_ms - sum.planned_ms, std::uint64_t(std::max<std::int64_t>(window_ms, 0))};
 }
 
 std::uint64_t Fared::tenths_spent(std::uint32_t allowed) const {
@@ -166,7 +176,13 @@ Fared fared(const State& state, const std::string& service, Duration window) {
   if (history.down_since) {
     const std::int64_t down = to_ms(state.now - *history.down_since);
     const auto ms = std::uint64_t(std::min(down, state.wall.ms - found.from.ms));
-    found.sum += {.down_ms = ms, .gateway_down_ms = history.gateway_down ? ms : 0};
+    found.sum += {.down_ms = ms, .gateway_down_ms = history.gateway_down ? ms : 0,
+                  .planned_ms = history.planned_down ? ms : 0};
+  }
+  const ServiceSpec* spec = find_service(state.spec, service);
+  for (const auto& [host, at] : history.asked_at) {
+    if (spec != nullptr && at >= found.from && is_host_gone(state, *spec, host))
+      found.sum += cut_with_gateway(history, host);
   }
   found.ms = std::max<std::int64_t>(state.wall.ms - found.from.ms, 0);
   return found;

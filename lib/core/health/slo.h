@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/health/history.h"
 #include "core/state/applying.h"
 
 namespace fettle::core {
@@ -15,6 +16,9 @@ namespace fettle::core {
 /// Of a million requests, or of a million seconds, so many may be lost: `99.99%` allows 100.
 /// Nothing: that is no share from 50% up to 99.9999%.
 std::optional<std::uint32_t> allowed_loss(std::string_view availability);
+
+/// The tallies that a window of this length is counted in.
+const Stretches& stretches_for(std::int64_t ms);
 
 /// How a service fared in the newest stretches of time: whole days, or hours if `window` is at most
 /// two days, or five minutes each if it is at most six hours. The one that goes on counts as one.
@@ -29,10 +33,12 @@ struct Fared {
   /// Of its requests, the refused ones too, and of the time; nothing: there was none.
   std::optional<double> of_requests() const;
   std::optional<double> of_time() const;
+  std::optional<double> of_time_without_planned() const;
   /// Mean times between two outages and until one is over: MTBF and MTTR.
   std::optional<double> ms_between() const;
   std::optional<double> ms_down() const;
-  /// How much of what `allowed` lets it lose is lost; 1: all of it. By requests if there were any.
+  /// How much of what `allowed` lets it lose is lost; 1: all of it. By requests if there were any,
+  /// and else by the downtime that was not planned.
   double spent(std::uint32_t allowed) const;
   /// The same in tenths, rounded down: replicas decide by it.
   std::uint64_t tenths_spent(std::uint32_t allowed) const;

@@ -46,7 +46,7 @@ struct DirectorView {
   Index since;          // not 0: only servers that are not as in the view that was `seen` then
   Time at;              // engine time since when it can be read, or cannot
   bool backup = false;  // a `backup` server that is no node of the service would serve
-  /// What users lost at each node whose verdict is bad, since its trouble began.
+  /// What users lost at each bad node. Only old logs have this and `saved_at`: see Asked::spells.
   std::map<std::string, Losses> lost;
   Compared compared = Compared::Unknown;      // the new version, while a rollout goes on
   Asked asked;                                // on its way to the leader; State::histories keeps it

@@ -15,6 +15,10 @@ struct StepFacts {
   bool silent = false;
   /// The most prompt tokens that the step may read. Zero: it only writes, or there are no slots.
   double prompt_tokens = 0;
+  /// No slot has shown a prompt. `prompt_tokens` only allows for one that came while it was silent.
+  bool assumes_prompt = false;
+  /// The gateway's bytes of the prompts that may be unread. Nothing: it does not see all requests.
+  std::optional<std::uint64_t> unread_bytes;
   /// The tokens of the longest context that the step may work on.
   double depth = 0;
   /// Changes with the loaded model. Nothing: there are several, and a canary may have timed

@@ -11,6 +11,8 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "core/model/gates.h"
+#include "core/model/harm.h"
+#include "core/model/ledger_row.h"
 #include "core/model/time.h"
 
 namespace fettle::core {
@@ -34,6 +36,12 @@ struct Tally {
   std::uint64_t acknowledged = 0;  // of them by a person, and how long after they were seen
   std::uint64_t acknowledged_ms = 0;
   std::uint64_t gateway_down_ms = 0;  // of `down_ms`: no gateway ran, so no request was counted
+  // kGateTrueReports:
+  std::uint64_t planned_ms = 0;       // of `down_ms`: as an operator had meant
+  std::uint64_t planned_stops = 0;    // such times that began; they are no `outages`
+  std::uint64_t estimated = 0;        // of `lost`: last known to be open at a gateway that was lost
+  std::uint64_t saved = 0;            // of `requests`
+  std::uint64_t longest_wait_ms = 0;  // of those; no sum
   friend bool operator==(const Tally&, const Tally&) = default;
 
   Tally& operator+=(const Tally& more);
@@ -47,6 +55,11 @@ struct Asked {
   std::uint64_t requests = 0;
   std::uint64_t lost = 0;
   Index seen;  // the log index that the host had applied before it looked
+  // kGateTrueReports:
+  std::vector<HarmSpell> spells{};
+  std::uint64_t saved = 0;   // by the gateway, like the next two
+  std::uint64_t open = 0;    // now
+  bool after_crash = false;  // the process before this one did not end in order
   friend bool operator==(const Asked&, const Asked&) = default;
 };
 
@@ -82,6 +95,12 @@ struct History {
   std::vector<WallSpan> counted;  // the newest downtimes, in their order; none overlap
   std::map<std::string, GatewayTraffic> gateways;  // kGateLostHost: by host
   std::optional<Time> gap_since;  // kGateOutageWatch: planned work has stopped its only node
+  // kGateTrueReports:
+  WallTime detailed_since;      // rows, waits and planned stops are known from here; zero: not yet
+  bool planned_down = false;    // the cause of `down_since` is a planned stop
+  std::vector<LedgerRow> rows;  // in the order of their detection
+  std::vector<UnclaimedHarm> unclaimed;
+  std::map<std::string, WallTime> asked_at;  // of `asked`, if that was told at this level
 };
 
 template <typename Archive>
@@ -93,10 +112,13 @@ void fields(Archive& ar, Tally& v) {
   ar(v.requests, v.lost, v.down_ms, v.outages, v.faults, v.detected_ms, v.mended_ms, v.acknowledged,
      v.acknowledged_ms);
   since(ar, kGateGatewayDowntime, v.gateway_down_ms);
+  since(ar, kGateTrueReports, v.planned_ms, v.planned_stops, v.estimated, v.saved,
+        v.longest_wait_ms);
 }
 template <typename Archive>
 void fields(Archive& ar, Asked& v) {
   ar(v.source, v.process, v.requests, v.lost, v.seen);
+  since(ar, kGateTrueReports, v.spells, v.saved, v.open, v.after_crash);
 }
 template <typename Archive>
 void fields(Archive& ar, GatewayTraffic::Absence& v) {
@@ -114,6 +136,7 @@ void fields(Archive& ar, History& v) {
   since(ar, kGateGatewayDowntime, v.gateway_down, v.counted);
   since(ar, kGateLostHost, v.gateways);
   since(ar, kGateOutageWatch, v.gap_since);
+  since(ar, kGateTrueReports, v.detailed_since, v.planned_down, v.rows, v.unclaimed, v.asked_at);
 }
 
 }  // namespace fettle::core

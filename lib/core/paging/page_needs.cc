@@ -8,7 +8,9 @@
 #include "core/health/outages.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
+#include "core/health/shared_gpus.h"
 #include "core/health/verdicts.h"
+#include "core/model/spec/gateway_watch.h"
 #include "core/paging/planned_grace.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/menders.h"
@@ -79,6 +81,14 @@ bool follows_from_lost_host(const State& state, const Incident& incident) {
   return false;
 }
 
+/// The outage's alert waits as long as that of its node, and so for the other engines on that GPU.
+bool follows_from_gpu(const State& state, const Incident& outage) {
+  const ServiceSpec* service = find_service(state.spec, outage.service);
+  return service != nullptr && std::ranges::any_of(service->nodes, [&](const NodeSpec& node) {
+           return has_gpu_fault(state, node.name);
+         });
+}
+
 /// The newest word to people was that nobody of the service answers, or that it keeps going down.
 bool outage_is_known(const State& state, const std::string& service) {
   const auto id = state.outages.find(service);
@@ -89,9 +99,19 @@ bool outage_is_known(const State& state, const std::string& service) {
 
 }  // namespace
 
+bool awaits_request(const State& state, const Incident& incident) {
+  if (state.level < kGateTrueReports || !incident.resolved_at || !incident.diagnosis.is_lasting ||
+      !state.nodes.contains(incident.node))
+    return false;
+  // Only the gateway is sure to count each request.
+  const ServiceSpec* service = find_service(state.spec, incident.service);
+  return service != nullptr && service->traffic.kind == kGatewayKind &&
+         !state.nodes.at(incident.node).canary_passed;
+}
+
 bool is_over(const State& state, IncidentId id) {
   const Incident& incident = state.incidents.at(id);
-  if (!incident.resolved_at) return false;
+  if (!incident.resolved_at || awaits_request(state, incident)) return false;
   return !crash_loop(incident) || state.now >= incident.relapse_until;
 }
 
@@ -104,6 +124,7 @@ Need need_of(const State& state, const Incident& incident) {
             .at = incident.since + state.spec.route.warn_after};
   if (incident.severity == Severity::Critical || is_loss_warning(state, incident))
     need.at = state.now;
+  if (follows_from_gpu(state, incident)) need.at = std::max(need.at, incident.since + kTimeToAct);
   // People know that it goes down again and again; that it stays down is news.
   if (loop && incident.told.again_and_again) need.at = incident.since + kCalm;
   const Time grace = end_of_grace(state, incident);

@@ -19,6 +19,9 @@ struct Need {
 };
 Need need_of(const State& state, const Incident& incident);
 
+/// It is resolved, but no restart cures its cause, and neither a canary nor a user's request has
+/// been served since. The next request may crash the node again.
+bool awaits_request(const State& state, const Incident& incident);
 /// People need not know more of it: it is resolved, and not by a node that will only crash again.
 bool is_over(const State& state, IncidentId id);
 

@@ -13,6 +13,7 @@
 #include "core/health/outages.h"
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
+#include "core/health/shared_gpus.h"
 #include "core/health/standing.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
@@ -86,6 +87,29 @@ void add_dead_hosts(State& state, IncidentId page) {
   }
 }
 
+/// A host's broken GPU is one cause: who tells of one engine there tells of all that it has taken
+/// down, and of their services' outages.
+void add_engines_on_broken_gpus(State& state, IncidentId page) {
+  std::set<std::string> hosts;
+  for (const IncidentId id : state.pages.at(page)) {
+    const std::string& node = std::as_const(state.incidents).at(id).node;
+    if (state.nodes.contains(node) && has_gpu_fault(state, node))
+      hosts.insert(spec_of(state, node)->host);
+  }
+  hosts.erase("");
+  if (hosts.empty()) return;
+  for (const ServiceSpec& service : state.spec.services) {
+    for (const NodeSpec& node : service.nodes) {
+      if (!hosts.contains(node.host) || !has_gpu_fault(state, node.name)) continue;
+      const IncidentId id = state.nodes.at(node.name).incident.value();
+      if (is_hushed(state, state.incidents.at(id))) continue;
+      put_on_page(state, page, id);
+      const Incident* outage = open_outage(state, service.name);
+      if (outage != nullptr && inhibits(state, "service")) put_on_page(state, page, outage->id);
+    }
+  }
+}
+
 /// An outage and the faults of its nodes are one alert, whichever was known first.
 IncidentId page_for(State& state, IncidentId fresh) {
   const Incident* outage = open_outage(state, state.incidents.at(fresh).service);
@@ -121,6 +145,7 @@ void tell(Applying& ap, const Unsaid& unsaid) {
         pages.empty() ? page_for(state, unsaid.fresh.front()) : pages.begin()->first;
     for (const IncidentId id : unsaid.fresh) put_on_page(state, page, id);
     if (inhibits(state, "host")) add_dead_hosts(state, page);
+    if (inhibits(state, "host")) add_engines_on_broken_gpus(state, page);
     pages[page] = true;
   }
   for (const auto& [page, alarm] : pages) {
@@ -207,7 +232,8 @@ void tell_outage_is_over(Applying& ap, IncidentId page) {
   const std::set<IncidentId>& ids = ap.state.pages.at(page);
   const Incident& first = ap.state.incidents.at(page);
   const auto resolved = [&](IncidentId id) {
-    return ap.state.incidents.at(id).resolved_at.has_value();
+    const Incident& incident = ap.state.incidents.at(id);
+    return incident.resolved_at && !awaits_request(ap.state, incident);
   };
   const auto outage = [&](IncidentId id) { return is_outage(ap.state, ap.state.incidents.at(id)); };
   const bool told = first.resolved == first.firing;
@@ -457,7 +483,7 @@ Time pages_due(const State& state) {
     Time over = state.now;
     for (const IncidentId id : ids) {
       const IncidentRow& incident = state.incidents.row(id);
-      if (!incident.resolved) over = kNever;
+      if (!incident.resolved || awaits_request(state, incident.value())) over = kNever;
       if (over == kNever && !repaired) break;
       if (!incident.resolved) at(worked_until(state, incident.value()));
       if (incident.crash_loop) over = std::max(over, incident.relapse_until);

@@ -122,7 +122,9 @@ std::string duration_sentence(const State& state, const Incident& incident,
   if (of_node != nullptr && of_node->verdict == Verdict::Down && !crash_loop(*of_node) &&
       !of_node->reason_since)
     from = std::min(from, beginning_of_fault(*of_node));
-  const WallTime to = incident.resolved_at.value_or(state.wall);
+  const WallTime to = state.level >= kGateTrueReports && incident.mttr_ms
+                          ? WallTime{incident.fault_at.ms + *incident.mttr_ms}
+                          : incident.resolved_at.value_or(state.wall);
   const Duration length = std::chrono::milliseconds(to.ms - from.ms);
   // An operator must know which results to discard.
   const bool exact = length < std::chrono::minutes(2) ||

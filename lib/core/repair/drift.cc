@@ -8,6 +8,8 @@
 #include "core/health/director_hosts.h"
 #include "core/health/history.h"
 #include "core/health/incidents.h"
+#include "core/health/ledger.h"
+#include "core/health/request_counts.h"
 #include "core/health/liveness.h"
 #include "core/health/observed.h"
 #include "core/health/shared_work.h"
@@ -221,6 +223,12 @@ bool is_news(const State& state, const std::string& host, const std::string& ser
   const auto known = history->second.asked.find(host);
   if (known == history->second.asked.end()) return true;
   const Asked& before = known->second;
+  const auto is_known = [&](const HarmSpell& one) {
+    return std::ranges::contains(before.spells, one);
+  };
+  if (state.level >= kGateTrueReports &&
+      (before.open != asked.open || !std::ranges::all_of(asked.spells, is_known)))
+    return true;
   return before.process != asked.process || before.source != asked.source ||
          before.requests != asked.requests;
 }
@@ -349,7 +357,10 @@ void take_directors(Applying& ap, const command::ReportDirectors& report) {
     const std::map<std::string, DeathReport> known_deaths = kept.deaths;
     const WallSpan downtime = kept.downtime;
     if (take_view(ap.state, report.host, service, kept, view)) ap.watches_changed = true;
-    if (kept.downtime != downtime) note_gateway_downtime(ap, *spec, report.host);
+    if (kept.downtime != downtime) {
+      note_gateway_downtime(ap, *spec, report.host);
+      record_gateway_gap(ap.state, service, report.host, kept.downtime);
+    }
     if (kept.kind != kind) ap.watches_changed = true;
     kept.at = since;
     for (const std::string& node : anew) update_verdict(ap, node);

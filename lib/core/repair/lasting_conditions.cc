@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "core/health/history.h"
 #include "core/health/troubles.h"
 #include "core/model/expression.h"
 #include "core/model/playbook_traits.h"

@@ -25,6 +25,16 @@ TEST(ProcessExit, ACrashCountsAtOnceAndItsCauseOnlyImproves) {
   EXPECT_EQ(exit.fault(), "its process exited with code 1");
 }
 
+TEST(ProcessExit, AServerThatItsSupervisorHasReplacedHasCrashed) {
+  ProcessExit exit;
+  exit.update(EndedProcess{.pid = 7, .gone = true}, /*served=*/true);
+  EXPECT_EQ(exit.fault(), "") << "it may have handed its socket on";
+  exit.update(EndedProcess{.pid = 7, .gone = true, .is_replaced = true}, true);
+  EXPECT_EQ(exit.fault(), "its process has ended");
+  exit.update(EndedProcess{.pid = 8, .gone = true, .is_server = false, .is_replaced = true}, true);
+  EXPECT_EQ(exit.fault(), "") << "a wrapper";
+}
+
 TEST(ProcessExit, ItEndsWhenSomethingElseKeepsServingThePort) {
   ProcessExit exit;
   const EndedProcess killed{7, true, {Kind::Signal, 40}};

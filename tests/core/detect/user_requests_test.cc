@@ -105,18 +105,22 @@ TEST(UserRequests, ALogThatCannotBeReadSaysWhyAndOneThatNobodyWantsIsNoProblem) 
   EXPECT_EQ(service.requests.say("a", service.now).outcome, Outcome::CannotProbe);
 }
 
-TEST(UserRequests, WhatTheUsersLoseIsToldOnceASecondWhileTheNodeIsBad) {
+using LossesByNode = std::map<std::string, Losses>;
+
+LossesByNode losses_in(const DirectorView& view) {
+  LossesByNode losses;
+  for (const HarmSpell& spell : view.asked.spells) losses[spell.place] += spell.harm.lost;
+  return losses;
+}
+
+TEST(UserRequests, WhatTheUsersLoseIsToldWithItsNode) {
   Service service;
   service.serve(10);
   DirectorWatch watch{.service = "chat", .servers = {{"a", "srv-a"}, {"b", "srv-b"}}};
   watch.bad["a"] = Outcome::BadStatus;
   service.requests.watch(watch, service.now);
   service.serve(5, true);
-  EXPECT_EQ(service.view.lost.at("a"), (Losses{.failed = 5}));
-  service.requests.heard({.server = "srv-a", .ending = Ending::Failed, .speaks = true},
-                         service.now);
-  EXPECT_EQ(service.requests.take(service.look, service.log, service.now, service.now).lost,
-            service.view.lost);
+  EXPECT_EQ(losses_in(service.view), (LossesByNode{{"a", {.failed = 5}}}));
 }
 
 TEST(UserRequests, AClientThatGaveUpWithoutAByteHasLostItsRequest) {
@@ -134,7 +138,7 @@ TEST(UserRequests, AClientThatGaveUpWithoutAByteHasLostItsRequest) {
   watch.bad["a"] = Outcome::NoProgress;
   service.requests.watch(watch, service.now);
   service.serve(1);
-  EXPECT_EQ(service.view.lost.at("a"), (Losses{.failed = 1}));
+  EXPECT_EQ(losses_in(service.view), (LossesByNode{{"a", {.failed = 1}}}));
 }
 
 TEST(UserRequests, RequestsThatWereEndedOnACommandAreLostOnceAndBlameNoNode) {
@@ -152,8 +156,7 @@ TEST(UserRequests, RequestsThatWereEndedOnACommandAreLostOnceAndBlameNoNode) {
     ++service.look.servers["srv-a"].counts.not_answered;
   }
   service.serve(2);
-  EXPECT_EQ(service.view.lost.at("a"), (Losses{.failed = 4, .cut = 1}));
-  EXPECT_EQ(service.view.lost.size(), 1U);
+  EXPECT_EQ(losses_in(service.view), (LossesByNode{{"a", {.failed = 4, .cut = 1}}}));
   for (const auto& [node, server] : service.view.servers) {
     EXPECT_EQ(server.suspected, DivertCause::None) << node;
   }

@@ -10,31 +10,6 @@
 namespace fettle::core {
 namespace losses_test {
 
-using std::chrono::minutes;
-using std::chrono::seconds;
-
-TEST(Losses, WhatWasLostJustBeforeTheVerdictIsPartOfTheFault) {
-  LossCount count;
-  const Time start{1};
-  count.lost(Loss::Failed, start);
-  count.lost(Loss::Cut, start + minutes(10));
-  count.lost(Loss::Late, start + minutes(10) + seconds(30));
-  EXPECT_EQ(count.losses(), Losses{}) << "nobody sees a fault yet";
-  count.judged(true, start + minutes(11));
-  EXPECT_EQ(count.losses(), (Losses{.cut = 1, .late = 1})) << "the first was another story";
-  count.lost(Loss::Failed, start + minutes(20));
-  count.judged(true, start + minutes(21));
-  EXPECT_EQ(count.losses(), (Losses{.failed = 1, .cut = 1, .late = 1}));
-  count.judged(false, start + minutes(22));
-  EXPECT_EQ(count.losses(), Losses{});
-  count.judged(true, start + minutes(23));
-  EXPECT_EQ(count.losses(), Losses{}) << "the next fault begins at nothing";
-  count.judged(false, start + minutes(24));
-  count.lost(Loss::Failed, start + minutes(25));
-  count.judged(true, start + minutes(28));
-  EXPECT_EQ(count.losses(), Losses{}) << "that was three minutes ago";
-}
-
 /// What m1 tells of the losses at a.
 void loses(EngineStory& story, const Losses& lost, const std::string& problem = "") {
   DirectorView view{.process = "7", .problem = problem, .seen = Index{story.index}};
@@ -54,21 +29,6 @@ TEST(Losses, TheIncidentAddsUpWhatEachHostTellsAndEachRequestOnce) {
   EXPECT_EQ(incident.lost, (Losses{.failed = 3, .cut = 2}));
   loses(story, {.failed = 1});
   EXPECT_EQ(incident.lost, (Losses{.failed = 4, .cut = 2})) << "m1 was restarted";
-}
-
-TEST(Saves, CountForATroubleFromJustBeforeItsVerdictUntilJustAfterIt) {
-  SaveCount count;
-  const Time start{1};
-  count.saved({.moved = 1}, start);
-  count.saved({.moved = 2}, start + minutes(10));
-  EXPECT_EQ(count.saves(), Saves{});
-  count.judged(true, start + minutes(11));
-  count.saved({.continued = 3}, start + minutes(20));
-  count.judged(false, start + minutes(21));
-  count.saved({.waited = 4}, start + minutes(22));
-  count.judged(false, start + minutes(23));
-  count.saved({.moved = 5}, start + minutes(24));
-  EXPECT_EQ(count.saves(), (Saves{.moved = 2, .continued = 3, .waited = 4}));
 }
 
 TEST(Saves, InWords) {

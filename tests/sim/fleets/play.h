@@ -55,6 +55,10 @@ struct Play {
     std::uint32_t tool_runs = 0;
     std::array<std::uint32_t, kNodesMax> connections{};  // that are open, by node
   };
+  /// How the clients' tries have ended.
+  struct ClientLog {
+    std::uint64_t served = 0, rejected = 0, failed = 0, given_up = 0;
+  };
 
   Play(const Scenario& drawn, bool traces)
       : scenario(drawn), tracing(traces), fates(drawn.requests.size()) {}
@@ -96,6 +100,7 @@ struct Play {
   std::size_t starting = 0;              // nodes
   bool has_had_long_load = false;        // that of Fault::StuckLoad or LookAlike::SlowDisk
   Tally tally;
+  ClientLog client_log;
   Counts counts;
   std::uint64_t hash = 0;
   std::string violation;  // the first

@@ -93,6 +93,7 @@ core::Sample ProgressProbe::passed(bool has_read_slots) {
   const double own = canary_.waits() && !sample.step.from_slots ? 1 : 0;
   sample.step.may_prepare =
       core::may_prepare(sample.step, users, play_.scenario.has_pictures(), running - own);
+  sample.step.unread_bytes = users.unread_bytes;
   return sample;
 }
 

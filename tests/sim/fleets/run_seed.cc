@@ -1,5 +1,6 @@
 // The plays of one seed.
 #include "base/check.h"
+#include "tests/sim/fleets/books.h"
 #include "tests/sim/fleets/score.h"
 #include "tests/sim/fleets/site.h"
 #include "tests/sim/fleets/users.h"
@@ -64,6 +65,7 @@ void play_behind_fettle(Play& play) {
   run_for(play, kAftermath);
   // The fault may have come only meanwhile.
   if (play.scenario.parts) run_until(play, [&] { return site.is_settled(); });
+  if (users.are_done()) check_books(play, site.state());
 }
 
 void trace_tally(const Play& play) {

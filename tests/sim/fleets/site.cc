@@ -65,7 +65,7 @@ Site::Member::Member(Site& site, std::size_t index)
                    [this, &site](core::DirectorView view) {
                      auto news =
                          news_of(site.engine_.state(), {name, {{kService, std::move(view)}}});
-                     if (!news.views.empty() && !is_away)
+                     if ((!news.views.empty() || !news.asked.empty()) && !is_away)
                        site.propose(core::command::Heard(std::move(news)));
                    }}) {
   begin_probes(site);

@@ -25,6 +25,7 @@ class Site {
   Proxies gateways();
   /// Each node is healthy and in traffic, or else no repair can be expected.
   [[nodiscard]] bool is_settled() const;
+  [[nodiscard]] const core::State& state() const { return engine_.state(); }
 
  private:
   struct Member {

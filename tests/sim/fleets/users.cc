@@ -70,6 +70,12 @@ class Users::Try final : public gateway::ClientPort {
     if (retry_after_ > 0 && retry_after_ <= 60) return seconds(retry_after_);
     return milliseconds(500) * number_;
   }
+  [[nodiscard]] std::uint64_t& entry_in(Play::ClientLog& log) const {
+    if (how_it_ended() == TryEnd::Whole) return log.served;
+    if (!ended_) return log.given_up;
+    const bool is_nodes_4xx = status_ / 100 == 4 && how_it_ended() == TryEnd::NodeError;
+    return is_nodes_4xx ? log.rejected : log.failed;
+  }
   [[nodiscard]] Instant gives_up_at() const { return heard_at_ + request_.patience; }
   [[nodiscard]] Instant first_token_at() const { return first_token_at_.value(); }
   [[nodiscard]] std::uint32_t number() const { return number_; }
@@ -153,6 +159,7 @@ void Users::conclude(const Request& request, std::uint32_t number) {
   if (found == open_.end() || found->second->number() != number) return;
   const std::unique_ptr<Try> one = std::move(open_.extract(found).mapped());
   const TryEnd end = one->how_it_ended();
+  ++one->entry_in(play_.client_log);
   const auto again = end == TryEnd::Whole ? std::nullopt : one->retries_after();
   if (end == TryEnd::Whole) {
     --play_.tally.lost;

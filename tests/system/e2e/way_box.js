@@ -79,8 +79,9 @@ class Box {
     const address = `${inCompose ? 'engine' : '127.0.0.1'}:${ENGINE_PORT}`;
     const client = [`${INSIDE}/steady_client.js`, engine, address, String(machine.step), CLIENT_LOG];
     const volumes = [`${SHARED}:${SHARED}:ro`, `${path.dirname(CLIENT_LOG)}:${path.dirname(CLIENT_LOG)}`];
+    // systemd forgets the signal of a crash when it restarts the unit, and a busy host needs time to read it.
     addEngine(tree, {
-      engine, launch, inCompose, unit: `User=${USER}\nRestart=on-failure`,
+      engine, launch, inCompose, unit: `User=${USER}\nRestart=on-failure\nRestartSec=2`,
       services: { client: { image: IMAGE, entrypoint: [process.execPath, ...client], volumes, depends_on: ['engine'], restart: 'unless-stopped' } },
     });
     addFiles(tree, {

@@ -44,6 +44,7 @@ class BypassWatch {
       users.outcome = Outcome::CannotProbe;
     users.counts_running = users.activity.is_checked = false;
     if (users.prepares == false) users.prepares.reset();
+    users.unread_bytes.reset();
     return users;
   }
 

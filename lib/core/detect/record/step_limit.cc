@@ -56,6 +56,8 @@ void StepLimit::counters(const Sample& sample, Time still_since) {
   if (standstill_->readings == 2) return;
   ++standstill_->readings;
   standstill_->may_prepare |= step_.may_prepare;
+  standstill_->unread_bytes =
+      std::max(standstill_->unread_bytes, step_.unread_bytes.value_or(UINT64_MAX));
 }
 
 Duration StepLimit::observed() const {
@@ -92,14 +94,23 @@ AppliedLimit StepLimit::limit_in_spec(const Options& options) const {
   return {HangLimit::Counters, given.value_or(kHangsAfterNoProgress)};
 }
 
+/// A batch that is only assumed gets the whole margin for as much as the gateway has sent, at one
+/// byte a token. A client may have bypassed the gateway, so the whole batch still fits twice.
+double StepLimit::estimated_steps() const {
+  constexpr double kTemplateTokens = 512, kStepsMin = 2;
+  if (!step_.assumes_prompt || !standstill_ || standstill_->may_prepare) return kStepsOfAHang;
+  const double share = (double(standstill_->unread_bytes) + kTemplateTokens) / step_.prompt_tokens;
+  return std::clamp<double>(share * kStepsOfAHang, kStepsMin, kStepsOfAHang);
+}
+
 Duration StepLimit::time_of_steps(const Options& options) const {
   const Duration step = estimated().value_or(Duration{0});
   // Without slots the estimate is of a GPU's batch, which is several of a slow machine's. So it
   // counts only once beyond the spec's limit, and only at an engine that reads prompts in batches.
   const Duration guess_max =
       std::max(limit_in_spec(options).length, has_memory_ ? step : Duration{0});
-  const Duration steps =
-      step_.from_slots ? kStepsOfAHang * step : std::min(kStepsOfAHang * step, guess_max);
+  const Duration steps = step_.from_slots ? in_duration(estimated_steps() * seconds_in(step))
+                                          : std::min(kStepsOfAHang * step, guess_max);
   return std::chrono::ceil<std::chrono::seconds>(std::max(steps, kStepsOfAHang * observed()));
 }
 

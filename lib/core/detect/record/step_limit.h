@@ -60,6 +60,7 @@ class StepLimit {
     Time since;
     int readings = 0;
     bool may_prepare = false;
+    std::uint64_t unread_bytes = 0;  // the most; UINT64_MAX: not known
     Duration explained{0};
   };
   struct Longest {
@@ -77,6 +78,8 @@ class StepLimit {
   };
 
   [[nodiscard]] AppliedLimit limit_in_spec(const Options& options) const;
+  /// How many steps of the estimated length a hang lasts.
+  [[nodiscard]] double estimated_steps() const;
   [[nodiscard]] Duration time_of_steps(const Options& options) const;
   /// Nothing: the speed is not known.
   [[nodiscard]] std::optional<Duration> estimated() const;

@@ -57,8 +57,6 @@ struct BalancerRecord {
   RequestPauses pauses;
   RequestTable table;
   ServedWork served;
-  LossCount losses;
-  SaveCount saves;
   Time taken_at;  // the start of the newest user's request that one of its processes has read
 
   /// The cluster's verdicts on the node, while users can tell their cause.

@@ -418,7 +418,8 @@ UsersSay JudgedNode::say(Time now) const {
         measurement_behind(found_, outcome),
         found_.setting.rescues ? std::optional(progress().waits().prepares) : std::nullopt,
         /*counts_running=*/false,
-        activity()};
+        activity(),
+        found_.setting.rescues ? std::optional(progress().unread_bytes(now)) : std::nullopt};
   };
   const auto is_recent = [&](Time at) {
     return found_.in_traffic && at > returned_at_ && now - at < kQuietAfter;

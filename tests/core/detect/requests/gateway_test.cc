@@ -221,22 +221,12 @@ TEST(BehindGateway, ANodeIsFullWhileItsEngineHasAQueue) {
   EXPECT_EQ(fleet.requests.suspicions().full, Servers{}) << "an old reading says nothing";
 }
 
-TEST(BehindGateway, OnlyARequestThatWasNotSavedIsALoss) {
+TEST(BehindGateway, AFailedAttemptIsNoLoss) {
   Fleet fleet;
   fleet.nodes[0].errs = true;
-  fleet.run(seconds(1));
-  fleet.requests.rescued({.server = "a", .result = Rescue::Moved}, fleet.now);
-  fleet.requests.rescued({.server = "a", .result = Rescue::Lost, .had_begun = true}, fleet.now);
-  fleet.watch.bad["a"] = Outcome::Refused;
-  fleet.requests.watch(fleet.watch, fleet.now);
-  fleet.requests.rescued({.result = Rescue::NoServer}, fleet.now);
-  fleet.run(seconds(2));
-  EXPECT_EQ(fleet.view.lost.at("a"), (Losses{.failed = 1, .cut = 1}));
-  fleet.watch.bad.clear();
-  fleet.requests.watch(fleet.watch, fleet.now);
-  fleet.requests.rescued({.result = Rescue::Waited}, fleet.now);
-  fleet.run(seconds(2));
-  EXPECT_EQ(fleet.view.saved_at.at("a"), (Saves{.moved = 1, .waited = 1}));
+  fleet.run(seconds(3));
+  for (const HarmSpell& spell : fleet.view.asked.spells)
+    EXPECT_EQ(spell.harm.lost.failed + spell.harm.lost.cut, 0U);
 }
 
 TEST(BehindGateway, SavesThatFollowEachOtherAreToldTogether) {

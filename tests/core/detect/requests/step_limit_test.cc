@@ -45,6 +45,7 @@ class Steps : public ::testing::Test {
       }
       sample.step.model = model;
       sample.step.may_prepare = may_prepare(sample.step, users, multimodal, 1);
+      sample.step.unread_bytes = users.unread_bytes;
       if (readable) progress = signals.outcome("chat", kProgress, sample, Outcome::Pass);
       host.at = now;
       host.cpu += cpu;
@@ -116,6 +117,29 @@ TEST_F(Steps, SlotsThatDoNotRespondMayBeReadingAWholeBatch) {
   learn(milliseconds(200));
   silent = true;
   EXPECT_EQ(hung_within(600), 103);
+}
+
+TEST_F(Steps, ABatchThatTheGatewayHasNotSentGetsTwoStepsAndNotFive) {
+  learn(milliseconds(400));
+  users.unread_bytes = 300;
+  silent = true;
+  EXPECT_EQ(hung_within(600), 82);
+}
+
+TEST_F(Steps, ALongPromptAtTheGatewayGetsFiveSteps) {
+  learn(milliseconds(200));
+  users.unread_bytes = 2000;
+  silent = true;
+  EXPECT_EQ(hung_within(600), 103);
+}
+
+TEST_F(Steps, APromptThatASlotHasShownGetsFiveStepsWhoeverSentIt) {
+  learn(milliseconds(200));
+  users.unread_bytes = 0;
+  slot = Slot{.busy = true, .task = 1, .read = 0, .held = 0};
+  hung_within(1);
+  silent = true;
+  EXPECT_EQ(hung_within(600), 102);
 }
 
 TEST_F(Steps, EachResponseOfAnOldReleaseIsAStep) {

@@ -126,28 +126,16 @@ TEST_F(TwoHosts, AClientThatLeavesIsOneLossThoughTheGatewayReportsItTwice) {
   gateway.watch({.service = "app", .servers = {{"a", "a"}}, .bad = {{"a", Outcome::NoProgress}}},
                 now);
   run(60);
-  const RequestOrigin origin{.client = "10.0.0.9", .target = "POST /predict", .bytes = 12};
-  const auto leaves = [&] {
-    gateway.heard({.server = "a",
-                   .ending = Ending::Left,
-                   .speaks = true,
-                   .took = seconds(40),
-                   .origin = origin,
-                   .is_attempt = true},
-                  now);
-  };
-  const auto lost = [&] {
-    now = now + seconds(2);
-    return gateway.take({.process = "7", .rescues = true}, {"log", ""}, now, now).lost["a"].all();
-  };
-  leaves();
-  gateway.rescued({.result = Rescue::Unserved, .origin = origin}, now);
-  EXPECT_EQ(lost(), 1U);
-  gateway.rescued({.result = Rescue::Unserved, .origin = origin}, now);
-  EXPECT_EQ(lost(), 2U) << "this one has only waited at the gateway";
-  leaves();
-  leaves();
-  EXPECT_EQ(lost(), 4U);
+  gateway.heard({.server = "a",
+                 .ending = Ending::Left,
+                 .speaks = true,
+                 .took = seconds(40),
+                 .is_attempt = true},
+                now);
+  gateway.rescued({.result = Rescue::Unserved}, now);
+  const std::vector<HarmSpell> own{{.id = 1, .place = "a", .harm = {.lost = {.failed = 1}}}};
+  const DirectorLook look{.process = "7", .rescues = true, .spells = own};
+  EXPECT_EQ(gateway.take(look, {"log", ""}, now, now).asked.spells, own);
 }
 
 TEST(WorkRecord, CountersThatNoProbeReadsAnyMoreAreUnknown) {
