@@ -104,17 +104,18 @@ bool was_restarted(const State& state, const Incident& incident) {
   });
 }
 
-/// The row of that gateway which the gap touches, or else a new one.
+/// A crash and its gap are reported apart, and a short gap not at all. Returns the row of that
+/// gateway near the gap for which `is_same` holds, or else a new one.
 LedgerRow& gateway_row(State& state, const std::string& service, const std::string& host,
-                       WallSpan gap) {
-  constexpr std::int64_t kSameWithinMs = 5'000;  // a crash and its gap are reported apart
+                       WallSpan gap, const auto& is_same) {
+  constexpr std::int64_t kNearMs = 5'000;
   History& history = history_of(state, service);
   LedgerRow* row = newest(history, [&](const LedgerRow& one) {
-    return one.kind == RowKind::Gateway && one.subject == host &&
-           one.began.ms - kSameWithinMs <= gap.to.ms &&
-           gap.from.ms <= one.ended.value().ms + kSameWithinMs;
+    return one.kind == RowKind::Gateway && one.subject == host;
   });
-  if (row != nullptr) return *row;
+  if (row != nullptr && row->began.ms - kNearMs <= gap.to.ms &&
+      gap.from.ms <= row->ended.value().ms + kNearMs && is_same(*row))
+    return *row;
   return add_row(state, history,
                  {.kind = RowKind::Gateway, .subject = host, .began = gap.from, .ended = gap.to});
 }
@@ -205,15 +206,19 @@ void record_gateway_gap(State& state, const std::string& service, const std::str
   if (state.level < kGateTrueReports) return;
   gap = {std::max(gap.from, history_of(state, service).since), std::min(gap.to, state.wall)};
   if (gap.to <= gap.from) return;
-  LedgerRow& row = ledger::gateway_row(state, service, host, gap);
-  const bool has_no_length = row.ended == row.began;
-  row.began = has_no_length ? gap.from : std::min(row.began, gap.from);
-  row.ended = has_no_length ? gap.to : std::max(row.ended.value(), gap.to);
+  LedgerRow& row = ledger::gateway_row(state, service, host, gap, [&](const LedgerRow& one) {
+    return one.ended == one.began || gap.from < one.ended;
+  });
+  const bool had_length = row.ended != row.began;
+  row.began = had_length ? std::min(row.began, gap.from) : gap.from;
+  row.ended = had_length ? std::max(row.ended.value(), gap.to) : gap.to;
 }
 
 WallTime record_gateway_crash(State& state, const std::string& service, const std::string& host,
                               std::uint64_t cut) {
-  LedgerRow& row = ledger::gateway_row(state, service, host, {state.wall, state.wall});
+  LedgerRow& row =
+      ledger::gateway_row(state, service, host, {state.wall, state.wall},
+                          [](const LedgerRow& one) { return one.cause != Outcome::Exited; });
   row.cause = Outcome::Exited;
   row.harm.lost.cut += cut;
   return row.began;

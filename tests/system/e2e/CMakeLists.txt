@@ -109,6 +109,9 @@ endblock()
 # Members are killed in a playbook that waits for the node and gives its traffic back.
 fettle_node_test(e2e_killed_moments_repair killed_moments.test.js ENVIRONMENT STEPS=out,one,well,two,back MOMENTS=20)
 fettle_slow(e2e_killed_moments_repair)
+# The report's times are within 2 s of the clients', also with 1,000 streams.
+fettle_node_test(e2e_books_exact books.test.js SERIAL ENVIRONMENT RUNS=10 STREAMS=1000 WITHIN_MS=2000)
+fettle_slow(e2e_books_exact)
 if(TEST e2e_tutorial_containers) # two hosts, each with many steps
   set_tests_properties(e2e_second_month e2e_tutorial e2e_tutorial_containers e2e_ways PROPERTIES TIMEOUT 3000)
   set_tests_properties(e2e_same_host PROPERTIES TIMEOUT 7200) # six pairs of hosts, two at a time

@@ -18,9 +18,9 @@ const { assertAccessible, openPage, picture } = require('./browser.js');
 const SEED = Number(process.env.SEED ?? Date.now() % 1e6);
 const RUNS = Number(process.env.RUNS ?? 1);
 const STREAMS = Number(process.env.STREAMS ?? 6);
-/** By default this leaves room for a host that is busy with other tests. */
-const WITHIN_MS = Number(process.env.WITHIN_MS ?? 20000);
 const WAIT_MS = 120000;
+/** By default this leaves room for a host that is busy with other tests. */
+const WITHIN_MS = Number(process.env.WITHIN_MS ?? WAIT_MS);
 const TOKENS = 12;
 
 class Books {
@@ -163,6 +163,7 @@ async function checkFormats(site, report) {
   await assert.rejects(site.fettle('report', '--since', 'Tuesday'), /since is a duration/);
 
   const { page, problems } = await openPage(site.scene, site.files.api);
+  await page.getByRole('link', { name: 'Requests', exact: true }).waitFor(); // it comes late, and moves the other tabs
   await page.getByRole('link', { name: 'Report' }).click();
   await page.getByRole('link', { name: 'Day' }).click();
   await page.getByText('Requests in each hour', { exact: true }).waitFor();

@@ -17,11 +17,13 @@ const { serviceYaml } = require('../../support/js/yaml.js');
 const etc = (file) => path.join(ROOT, 'etc', file);
 const read = (file) => fs.readFileSync(etc(file), 'utf8');
 const VARIABLES = { $job: 'fettle', $service: '.*', $__rate_interval: '1m', $__range: '1h' };
+/** The rules' tests take some seconds of CPU time, of which a busy host gives little. */
+const RULES_MS = 180000;
 const SELECTOR = /\b(?:(?:fettle|process|gen_ai)_\w+|up\b)(?:\{[^}]*\})?/g;
 
-test('each alert rule has a test, and passes it', { timeout: 120000 }, async () => {
+test('each alert rule has a test, and passes it', { timeout: 2 * RULES_MS }, async () => {
   await runToEnd('promtool', ['check', 'config', '--syntax-only', etc('prometheus/prometheus.yml')]);
-  await runToEnd('promtool', ['test', 'rules', etc('prometheus/fettle.test.yml')]);
+  await runToEnd('promtool', ['test', 'rules', etc('prometheus/fettle.test.yml')], RULES_MS);
   assert.deepStrictEqual(
     read('prometheus/fettle.test.yml').match(/(?<=- alertname: )\w+/g),
     read('prometheus/fettle.rules.yml').match(/(?<=- alert: )\w+/g),
