@@ -27,7 +27,7 @@ fettle_sanitize(request_judge_test lib/base/*.cc lib/core/detect/requests/*.cc l
   lib/core/detect/slot_progress.cc
   lib/core/detect/activity/*.cc lib/core/model/activity.cc
   lib/core/detect/user_requests.cc lib/core/detect/usual_kind.cc lib/core/detect/versions.cc
-  lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
+  lib/core/model/harm.cc lib/core/model/losses.cc lib/core/model/model.cc lib/core/model/time.cc lib/core/model/value.cc
   lib/core/model/words.cc)
 target_compile_options(request_judge_test_code PUBLIC $<$<CONFIG:Debug>:-O1>) # it runs seven times as fast
 
