@@ -1,7 +1,7 @@
 # Completion for bash. Made by: fettle completion bash
 _fettle() {
   local -A next=(
-    ['fettle']='accept ack alert apply approve audit cancel cert check-reload completion diff doctor drain drill events freeze incidents init isolate join kv logs maintain maintenance member members nodes release reload-systemd requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec start status stop switch takeover test token unfreeze uninstall up validate why'
+    ['fettle']='accept ack alert apply approve audit cancel cert check-reload completion diff doctor drain drill events freeze incidents init isolate join kv logs maintain maintenance member members nodes release reload-systemd report requests resolve restart restore resume retry rollback rollout run runs schema setup silence slo snapshot spec start status stop switch takeover test token unfreeze uninstall up validate why'
     ['fettle accept']='@none'
     ['fettle ack']='@none'
     ['fettle alert']='test'
@@ -52,6 +52,7 @@ _fettle() {
     ['fettle nodes']='@nodes'
     ['fettle release']='@none'
     ['fettle reload-systemd']='@none'
+    ['fettle report']='@none'
     ['fettle requests']='@none'
     ['fettle resolve']='@none'
     ['fettle restart']='@none'
@@ -127,6 +128,7 @@ _fettle() {
     ['fettle member invite']='--role --for'
     ['fettle member move']='--address --from -y --yes --dry-run --config --no-start'
     ['fettle release']='--dry-run --logs --keep --config --data-dir'
+    ['fettle report']='--since --limit'
     ['fettle requests']='--end --service --node --result --limit'
     ['fettle resolve']='--reason'
     ['fettle restart']='--reason --force --cut-requests --no-wait'
@@ -230,6 +232,8 @@ _fettle() {
     ['fettle release --keep']='@none'
     ['fettle release --config']='@files'
     ['fettle release --data-dir']='@files'
+    ['fettle report --since']='@none'
+    ['fettle report --limit']='@none'
     ['fettle requests --service']='@none'
     ['fettle requests --node']='@nodes'
     ['fettle requests --result']='running waiting rescuing ok saved lost refused rejected left'

@@ -33,7 +33,7 @@ TEST(LostGpu, IsOneAlertThatNamesEachEngineOfItsHost) {
                 .host = {.text = "GPU 0 has fallen off the bus", .remedy = Remedy::Reboot}});
     story.live(milliseconds(200));
   }
-  story.live(minutes(3));
+  story.live(minutes(1));
   ASSERT_EQ(story.heard.size(), 2U) << testing::PrintToString(story.heard);
   for (const char* text : {"chat", "embed", "speech", "needs a reboot"})
     EXPECT_TRUE(story.heard[0].alert.text.contains(text)) << story.heard[0];

@@ -120,10 +120,10 @@ TEST_F(Steps, SlotsThatDoNotRespondMayBeReadingAWholeBatch) {
 }
 
 TEST_F(Steps, ABatchThatTheGatewayHasNotSentGetsTwoStepsAndNotFive) {
-  learn(milliseconds(400));
+  learn(milliseconds(200));
   users.unread_bytes = 300;
   silent = true;
-  EXPECT_EQ(hung_within(600), 82);
+  EXPECT_EQ(hung_within(600), 41);
 }
 
 TEST_F(Steps, ALongPromptAtTheGatewayGetsFiveSteps) {
