@@ -30,7 +30,10 @@ bool passes_test(const Answers& answers, const spec::ResponseTest& test) {
 }  // namespace
 
 std::string text_at_place(const std::string& body, const std::string& place) {
-  const auto whole = nlohmann::json::parse(body, nullptr, false);
+  // Each sign parses the body anew, so what lies deeper than its place is not built.
+  const auto keep = [deepest = std::ranges::count(place, '/')](
+                        int depth, auto /*event*/, auto& /*value*/) { return depth <= deepest; };
+  const auto whole = nlohmann::json::parse(body, keep, false);
   const nlohmann::json::json_pointer at(place);
   return whole.contains(at) && whole[at].is_string() ? whole[at].get<std::string>() : "";
 }

@@ -13,7 +13,8 @@ namespace fettle::daemon {
 
 class UptimeFile {
  public:
-  static constexpr core::Duration kSaveEvery = std::chrono::seconds(2);
+  /// So each poll of an idle gateway is saved.
+  static constexpr core::Duration kSaveEvery = std::chrono::milliseconds(500);
 
   /// Reads the file, and blocks: call it before the loop runs. `loop` and `files` outlive it.
   UptimeFile(io::Loop& loop, io::Worker& files, const std::string& data_dir);

@@ -164,8 +164,8 @@ async function checkFormats(site, report) {
 
   const { page, problems } = await openPage(site.scene, site.files.api);
   await page.getByRole('link', { name: 'Requests', exact: true }).waitFor(); // it comes late, and moves the other tabs
-  await page.getByRole('link', { name: 'Report' }).click();
-  await page.getByRole('link', { name: 'Day' }).click();
+  await page.getByRole('link', { name: 'Report', exact: true }).click();
+  await page.getByRole('link', { name: 'Day', exact: true }).click();
   await page.getByText('Requests in each hour', { exact: true }).waitFor();
   const lost = await page.locator('td[data-title=Lost]').allInnerTexts();
   assert.deepStrictEqual(lost.map((text) => Number(text.replace(/\D/g, ''))), report.rows.map((row) => row.lost));

@@ -230,7 +230,12 @@ void JudgedNode::find(const BalancerSetting& setting, Time now) {
   found_.bound = bound_at_ != Time{} && now - bound_at_ < CircuitBreaker::kHoldMax;
   // Without a log, users' 429 looks like any other 4xx. A canary sees which it is.
   const bool is_full = found_.canary && found_.canary->full && progress().running() > 0;
-  found_.may_be_full = (is_full && !setting.logged) || (may_run_ && table().rejects_as_full());
+  // A node that is busy with others turns requests away for lack of room, as with a repair's
+  // backlog.
+  const bool is_busy = progress().running() > 0 &&
+                       (is_full || queued_ || now - progress().newest().served < kPausesFrom);
+  found_.may_be_full =
+      (is_full && !setting.logged) || ((may_run_ || is_busy) && table().rejects_as_full());
   found_.running = progress().running();
   found_.all_time_out = all_time_out(now);
   found_.served_at = progress().newest().responded;
