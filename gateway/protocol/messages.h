@@ -279,7 +279,7 @@ struct ServiceStatus {
   /// ServiceConfig::maintained_until_ms once the gateway has left its address, and else 0.
   std::uint64_t left_until_ms = 0;
   std::uint64_t open = 0;  // users' requests, now
-  std::vector<core::HarmSpell> spells{};
+  std::vector<core::HarmSpell> spells;
 };
 
 struct Reply {

@@ -23,7 +23,7 @@ export function routeOf(hash) {
 }
 
 export const REPORT_PERIODS = { '24h': 'Day', '7d': 'Week', '30d': 'Month' };
-export const reportPeriod = ({ since }) => (Object.hasOwn(REPORT_PERIODS, since) ? since : '7d');
+export const reportPeriod = (query) => (Object.hasOwn(REPORT_PERIODS, query.since) ? query.since : '7d');
 export const reportPath = (query) => `report?since=${reportPeriod(query)}`;
 
 export function stateOf(node) {

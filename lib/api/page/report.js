@@ -18,6 +18,9 @@ import { capital, count, number, percent, span } from './words.js';
  * @typedef {{route: {query: Record<string, string>}, details: Map<string, unknown>, redraw: () => void}} App
  */
 
+/** A step is drawn as a flat stretch, so that a single one shows too. */
+const POINTS_OF_STEP = 12;
+
 /** @param {Report} report */
 function figures(report) {
   const { requests, planned_ms: planned } = report;
@@ -36,16 +39,17 @@ function figures(report) {
 
 /** @param {Steps} steps @param {() => void} redraw */
 function lossChart({ from, step_ms: stepMs, counts }, redraw) {
+  const points = counts.flatMap((step) => Array.from({ length: POINTS_OF_STEP }, () => step));
   return timeChart({
     label: `Requests in each ${stepMs < 86400000 ? 'hour' : 'day'}`,
     curves: [
-      { name: 'Lost', colour: 'c4', values: counts.map((step) => step && step.lost) },
-      { name: 'Waited', colour: 'c0', values: counts.map((step) => step && step.waited) },
+      { name: 'Lost', colour: 'c4', values: points.map((step) => step && step.lost) },
+      { name: 'Waited', colour: 'c0', values: points.map((step) => step && step.waited) },
     ],
     stacked: false,
     format: (value) => (value === null || value === undefined ? '–' : number(value)),
-    until: Date.parse(from) + (counts.length - 1) * stepMs,
-    stepMs,
+    until: Date.parse(from) + (points.length - 1) * stepMs / POINTS_OF_STEP,
+    stepMs: stepMs / POINTS_OF_STEP,
     marks: [],
     counts: [],
   }, redraw);

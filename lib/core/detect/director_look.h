@@ -101,7 +101,7 @@ struct DirectorLook {
   std::uint64_t saved = 0;
   std::uint64_t open = 0;
   bool after_crash = false;
-  std::vector<HarmSpell> spells{};
+  std::vector<HarmSpell> spells;
 };
 
 }  // namespace fettle::core

@@ -104,18 +104,15 @@ bool was_restarted(const State& state, const Incident& incident) {
   });
 }
 
-/// A crash and its gap are reported apart, and a short gap not at all. Returns the row of that
-/// gateway near the gap for which `is_same` holds, or else a new one.
+/// A crash and its gap are reported apart, and a short gap not at all. Returns the newest row of
+/// that gateway if `is_same` holds for it, and else a new one for the gap.
 LedgerRow& gateway_row(State& state, const std::string& service, const std::string& host,
                        WallSpan gap, const auto& is_same) {
-  constexpr std::int64_t kNearMs = 5'000;
   History& history = history_of(state, service);
   LedgerRow* row = newest(history, [&](const LedgerRow& one) {
     return one.kind == RowKind::Gateway && one.subject == host;
   });
-  if (row != nullptr && row->began.ms - kNearMs <= gap.to.ms &&
-      gap.from.ms <= row->ended.value().ms + kNearMs && is_same(*row))
-    return *row;
+  if (row != nullptr && is_same(*row)) return *row;
   return add_row(state, history,
                  {.kind = RowKind::Gateway, .subject = host, .began = gap.from, .ended = gap.to});
 }
@@ -207,7 +204,7 @@ void record_gateway_gap(State& state, const std::string& service, const std::str
   gap = {std::max(gap.from, history_of(state, service).since), std::min(gap.to, state.wall)};
   if (gap.to <= gap.from) return;
   LedgerRow& row = ledger::gateway_row(state, service, host, gap, [&](const LedgerRow& one) {
-    return one.ended == one.began || gap.from < one.ended;
+    return one.ended == one.began ? gap.from <= one.began : gap.from < one.ended;
   });
   const bool had_length = row.ended != row.began;
   row.began = had_length ? std::min(row.began, gap.from) : gap.from;
@@ -216,9 +213,12 @@ void record_gateway_gap(State& state, const std::string& service, const std::str
 
 WallTime record_gateway_crash(State& state, const std::string& service, const std::string& host,
                               std::uint64_t cut) {
-  LedgerRow& row =
-      ledger::gateway_row(state, service, host, {state.wall, state.wall},
-                          [](const LedgerRow& one) { return one.cause != Outcome::Exited; });
+  // Its gap has ended since the process that crashed was last heard, however late this report is.
+  const auto& asked_at = history_of(state, service).asked_at;
+  const WallTime heard = asked_at.contains(host) ? asked_at.at(host) : WallTime{};
+  LedgerRow& row = ledger::gateway_row(
+      state, service, host, {state.wall, state.wall},
+      [&](const LedgerRow& one) { return one.cause != Outcome::Exited && one.ended > heard; });
   row.cause = Outcome::Exited;
   row.harm.lost.cut += cut;
   return row.began;

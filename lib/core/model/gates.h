@@ -209,7 +209,8 @@ inline constexpr std::uint32_t kGateAwaitedReply = 8;
 /// (model/assessment.h).
 inline constexpr std::uint32_t kGateAssessment = 8;
 /// Each fault of an incident keeps its own times (EarlierFault::times). A playbook's text is always
-/// sent, and its failure alerts (paging/run_notices.h).
+/// sent, and its failure alerts (paging/run_notices.h). The ledger (health/ledger.h) has faults,
+/// waits and planned stops. A broken GPU is one alert, and the all-clear of a lasting cause waits.
 inline constexpr std::uint32_t kGateTrueReports = 8;
 
 }  // namespace fettle::core

@@ -56,7 +56,7 @@ struct Asked {
   std::uint64_t lost = 0;
   Index seen;  // the log index that the host had applied before it looked
   // kGateTrueReports:
-  std::vector<HarmSpell> spells{};
+  std::vector<HarmSpell> spells;
   std::uint64_t saved = 0;   // by the gateway, like the next two
   std::uint64_t open = 0;    // now
   bool after_crash = false;  // the process before this one did not end in order

@@ -117,14 +117,14 @@ TEST(GatewayRows, ACrashIsOneWithItsGapInEitherOrderAndApartFromTheNext) {
   state.wall = {1};
   const History& history = history_of(state, "chat");
   state.wall = {14'000};
-  record_gateway_gap(state, "chat", "m1", {{10'000}, {13'500}});
+  record_gateway_gap(state, "chat", "m1", {{1'000}, {3'500}});
   record_gateway_crash(state, "chat", "m1", 3);
   state.wall = {18'000};
   record_gateway_crash(state, "chat", "m1", 4);
   record_gateway_gap(state, "chat", "m1", {{14'500}, {17'500}});
   ASSERT_EQ(history.rows.size(), 2U);
   for (const auto& [row, began, cut] :
-       {std::tuple(history.rows[0], 10'000, 3U), std::tuple(history.rows[1], 14'500, 4U)})
+       {std::tuple(history.rows[0], 1'000, 3U), std::tuple(history.rows[1], 14'500, 4U)})
     EXPECT_EQ(std::tuple(row.began.ms, row.harm.lost.cut), std::tuple(began, cut));
 }
 

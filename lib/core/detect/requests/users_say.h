@@ -62,7 +62,7 @@ struct UsersSay {
   std::optional<bool> prepares;
   bool counts_running = false;  // else `running` may be too low
   UserActivity activity{};
-  std::optional<std::uint64_t> unread_bytes{};  // see StepFacts
+  std::optional<std::uint64_t> unread_bytes;  // see StepFacts
 };
 
 }  // namespace fettle::core
