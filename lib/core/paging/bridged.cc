@@ -17,8 +17,7 @@ bool may_be_bridged(const State& state, const Incident& outage) {
   if (state.level >= kGateOutageWatch && !reported_bypass(state, outage.service).empty())
     return false;
   return state.level >= kGateOneStory && service != nullptr && service->quiet_crashes &&
-         service->traffic.kind == kGatewayKind && !outage.page && !outage.planned &&
-         !crash_loop(outage);
+         service->traffic.kind == kGatewayKind && !outage.page && !crash_loop(outage);
 }
 
 }  // namespace
@@ -28,8 +27,8 @@ Time bridged_until(const State& state, const std::string& service) {
   if (id == state.outages.end() || !state.incidents.contains(id->second)) return {};
   const Incident& outage = state.incidents.at(id->second);
   const Time until = outage.since + kBridgedFor;
-  if (outage.resolved_at || until <= state.now || !may_be_bridged(state, outage) ||
-      !shown_outage(state, service).empty())
+  if (outage.resolved_at || until <= state.now || outage.planned ||
+      !may_be_bridged(state, outage) || !shown_outage(state, service).empty())
     return {};
   bool any = false;
   for (const auto& [name, node] : state.nodes) {
@@ -48,12 +47,15 @@ void tell_if_bridged(Applying& ap, IncidentId outage) {
   const State& state = ap.state;
   const Incident& over = state.incidents.at(outage);
   if (!over.resolved_at || !may_be_bridged(state, over) || is_hushed(state, over)) return;
+  if (over.planned && state.level < kGateTrueReports) return;
   for (const auto& [name, node] : state.nodes) {
     if (node.service != over.service || !node.last_incident ||
         !state.incidents.contains(*node.last_incident))
       continue;
     const Incident& crash = state.incidents.at(*node.last_incident);
     if (crash.crashes == 0 || crash.resolved_at.value_or(state.wall) < over.detected_at) continue;
+    // An outage soon after a planned start counts as planned, though a real crash has caused it.
+    if (over.planned && crash.planned) continue;
     using enum AlertPart::Rank;
     Alert notice{
         .receiver = state.spec.route.receiver, .severity = Severity::Info, .incidents = {crash.id}};

@@ -40,6 +40,40 @@ TEST(LostGpu, IsOneAlertThatNamesEachEngineOfItsHost) {
   EXPECT_TRUE(story.heard[1].alert.text.starts_with("far ")) << story.heard[1];
 }
 
+TEST(MendedCrash, IsToldAlsoSoonAfterAPlannedStart) {
+  Spec spec = unit_spec({"a"});
+  spec.services[0].traffic.kind = kGatewayKind;
+  spec.services[0].quiet_crashes = true;
+  ToldStory story(spec);
+  MemberFacts facts = story.engine.state().members.at("m2");
+  facts.allow["units"] = {"*.service"};
+  story.meets(facts);
+  story.acts[kRestartUnit] = TaskState::Done;
+  const auto ends_and_returns = [&](StopSign end, StopSign start) {
+    story.says("m2", "a",
+               {.question = kProcess,
+                .grade = Verdict::Down,
+                .outcome = Outcome::Exited,
+                .host = {.stop = end}});
+    story.dies("a");
+    story.live(milliseconds(2000));
+    story.says("m2", "a",
+               {.question = kProcess,
+                .grade = Verdict::Healthy,
+                .outcome = Outcome::Pass,
+                .host = {.stop = start}});
+    story.returns("a");
+    story.live(milliseconds(5000));
+  };
+  ends_and_returns(StopSign::Stopped, StopSign::Starting);
+  EXPECT_TRUE(story.heard.empty());
+  ends_and_returns(StopSign::ByItself, StopSign::ByItself);
+  const State& state = story.engine.state();
+  EXPECT_TRUE(state.incidents.at(state.outages.at("chat")).planned);
+  ASSERT_EQ(story.heard.size(), 1U) << testing::PrintToString(story.heard);
+  EXPECT_TRUE(story.heard[0].alert.text.starts_with("chat crashed")) << story.heard[0];
+}
+
 TEST(LastingCause, GetsItsAllClearOnlyWithAServedRequest) {
   Spec spec = story_spec({"a"});
   spec.services[0].traffic.kind = kGatewayKind;
