@@ -56,7 +56,7 @@ TEST(MendedCrash, IsToldAlsoSoonAfterAPlannedStart) {
                 .outcome = Outcome::Exited,
                 .host = {.stop = end}});
     story.dies("a");
-    story.live(milliseconds(2000));
+    story.live(milliseconds(500));  // too short for an alert of its own
     story.says("m2", "a",
                {.question = kProcess,
                 .grade = Verdict::Healthy,
