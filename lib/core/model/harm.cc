@@ -24,8 +24,10 @@ Harm gain_of(const Harm& before, const Harm& now) {
 void HarmLog::add(const std::string& server, Time began, Time until, const Harm& harm, Time now) {
   constexpr Duration kTogether = std::chrono::seconds(2);
   auto kept = std::ranges::find_if(kept_, [&](const Kept& one) {
-    return one.spell.place == server && began <= one.until + kTogether &&
-           one.from <= until + kTogether && now - one.changed < kKeptFor;
+    // The next fault may come just after those who waited were taken again.
+    const bool overlaps = began <= one.until && one.from <= until;
+    return one.spell.place == server && now - one.changed < kKeptFor &&
+           (overlaps || std::chrono::abs(began - one.from) <= kTogether);
   });
   if (kept == kept_.end()) {
     drop_old(now);
