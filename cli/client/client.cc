@@ -1,7 +1,10 @@
 #include "cli/client/client.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <random>
 
 #include "core/model/ip_range.h"
@@ -27,14 +30,18 @@ std::string host_and_port(std::string server) {
   return server.substr(0, server.find('/'));
 }
 
-std::string advice_on(const io::HttpFailure& failure) {
+/// The error of access() for a daemon's socket; 0: this user may connect, or it is no socket.
+int access_error(const Daemon& daemon) {
+  return daemon.server.empty() && access(daemon.socket.c_str(), W_OK) != 0 ? errno : 0;
+}
+
+std::string advice_on(const io::HttpFailure& failure, int socket_error) {
   if (failure.certificate != io::PeerCertificate::NotRefused) {
     return " (is it a voter of the token's cluster?)";
   }
-  const std::string& why = failure.text;  // in the words of libuv or OpenSSL
-  if (why.contains("permission denied")) return " (use sudo, or join the group fettle)";
-  if (why.contains("no such file")) return " (start fettled; on a new host run: fettle setup)";
-  return why.contains("SSL routines") ? " (is that the API's port? It is usually 7700)" : "";
+  if (socket_error == EACCES) return " (use sudo, or join the group fettle)";
+  if (socket_error == ENOENT) return " (start fettled; on a new host run: fettle setup)";
+  return failure.end == io::End::Tls ? " (is that the API's port? It is usually 7700)" : "";
 }
 
 /// An error that the daemon answered, or any other server.
@@ -203,13 +210,12 @@ Result<io::HttpAnswer> Client::ask(io::HttpRequest request, core::Duration timeo
     return if_from_fettled(std::move(*answer));
   const std::string name = daemon_.server.empty() ? daemon_.socket : daemon_.server;
   const auto& failure = std::get<io::HttpFailure>(*result);
-  if (name == Daemon{}.socket && failure.text.contains("permission denied"))
+  const int socket_error = access_error(daemon_);
+  if (name == Daemon{}.socket && socket_error == EACCES)
     return fail(Code::Unreachable, kNoAccessToSystem);
   const Error error{Code::Unreachable, "no response from fettled at " + name + ": " + failure.text +
-                                           advice_on(failure)};
-  const bool is_absent =
-      failure.text.contains("no such file") || failure.text.contains("connection refused");
-  if (is_absent && daemon_.server.empty() && daemon_.when_absent)
+                                           advice_on(failure, socket_error)};
+  if (failure.end == io::End::Refused && daemon_.server.empty() && daemon_.when_absent)
     return daemon_.when_absent(name, path, error);
   return std::unexpected(error);
 }

@@ -13,41 +13,11 @@ std::string keeper_of(const ordered_json& why) {
   return why["kept_out_by"] == "a person" ? "an operator" : cell(why["kept_out_by"]);
 }
 
-/// `fettle why` adds the key `for_user`.
-std::string name_in_commands(const ordered_json& why) {
-  return cell(why.value("for_user", why["node"]));
-}
-
 /// Whether it gets traffic, and who decided that.
 std::string place_of(const ordered_json& why) {
   if (why.value("diverted", false)) return "diverted: gets no new requests";
   if (why["admin"] == "in_service") return "gets traffic";
   return coloured(cell(why["admin"])) + " by " + keeper_of(why) + ": gets no traffic";
-}
-
-/// No run is open or wanted: what an operator can do, or what Fettle waits for. Empty if the next
-/// act says it all.
-std::string idle_text(const ordered_json& why) {
-  if (why.value("diverted", false)) {
-    return "the diversion ends by itself once the node works. To overrule it: fettle restore " +
-           name_in_commands(why);
-  }
-  if (why["admin"] == "in_service" && why["verdict"] == "degraded") {
-    return "it stays in traffic: only what is down leaves it. What speaks for it: fettle nodes " +
-           name_in_commands(why);
-  }
-  const bool has_next = !next_act_text(why).empty();
-  if (why["admin"] == "in_service") return has_next ? "" : "nothing to do";
-  if (why["admin"] == "maintenance") return "waits for the end of the planned work";
-  const std::string back = "fettle restore " + name_in_commands(why);
-  for (const ordered_json& block : why["blocked_by"]) {
-    const bool timed = !block["until"].is_null() && (!has_next || why["verdict"] == "healthy");
-    if (timed) return "returns by itself once that time is over; now: " + back;
-  }
-  if (why["kept_out_by"] == "a person") return "an operator puts it back: " + back;
-  if (why["owner"] == "person") return "waits for " + cell(why["kept_out_by"]);
-  if (has_next) return "";
-  return why["verdict"] == "healthy" ? "nothing to do" : "gets traffic again once it is healthy";
 }
 
 /// The operator's own playbooks.
@@ -75,9 +45,7 @@ void print_rules(const ordered_json& why) {
     line("running:  run " + cell(run["id"]) + " of " + cell(run["playbook"]) + ", step " +
          cell(run["step"]) + ": " + cell(run["reason"]));
   }
-  if (why["would"].is_null()) {
-    if (const std::string idle = idle_text(why); why["runs"].empty() && !idle.empty()) line(idle);
-  } else {
+  if (!why["would"].is_null()) {
     const std::string steps = list_of(why["would"]["steps"]);
     line("would do: " + cell(why["would"]["playbook"]) + " (" + cell(why["would"]["mode"]) +
          "): " + steps + ". " + cell(why["would"]["reason"]));

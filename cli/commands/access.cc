@@ -75,12 +75,8 @@ std::string join_command(const ordered_json& invitation) {
 
 Result<std::string> invite_agent_as_voter(Client& client, const std::string& agent) {
   const auto invitation = client.post("/v1/invitations", {{"name", agent}, {"role", "voter"}});
-  if (invitation) return join_command(*invitation) + " --replace";
-  if (!invitation.error().what.contains("is a member already"))
-    return std::unexpected(invitation.error());
-  return fail(Code::Conflict, "promoting an agent needs engine level " +
-                                  std::to_string(core::kGateRoleChanges) +
-                                  ": upgrade all members first. See: fettle status");
+  if (!invitation) return std::unexpected(invitation.error());
+  return join_command(*invitation) + " --replace";
 }
 
 std::optional<ordered_json> needless_invitation(const ordered_json& members,

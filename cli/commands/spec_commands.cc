@@ -53,6 +53,12 @@ spec::Parsed judge(const std::vector<core::SourceFile>& files, spec::Strictness 
   }
   add_receiver_of_up(of_spec);
   add(spec::parse(of_spec, strictness));
+  if (strictness == spec::Strictness::Syntax) return found;
+  // A daemon loads such a step from its files, so that an upgrade leaves no node unwatched.
+  std::erase_if(found.warnings, [&found](const spec::Diagnostic& one) {
+    if (one.kind == spec::Diagnostic::Kind::ImpossibleStep) found.diagnostics.push_back(one);
+    return one.kind == spec::Diagnostic::Kind::ImpossibleStep;
+  });
   return found;
 }
 

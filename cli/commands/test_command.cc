@@ -98,7 +98,7 @@ spec::Parsed with_service(std::vector<core::SourceFile> files) {
   add_receiver_of_up(files);
   spec::Parsed alone = spec::parse_tests(files);
   const auto lacks_service = [](const spec::Diagnostic& one) {
-    return one.message.contains("no service to test with");
+    return one.kind == spec::Diagnostic::Kind::NoServiceToTest;
   };
   if (std::ranges::none_of(alone.diagnostics, lacks_service)) return alone;
   files.push_back({"the service of fettle up", R"(version: 2

@@ -275,7 +275,7 @@ Status check_own_spec(const Settings& settings) {
   for (const spec::Diagnostic& one : parsed.diagnostics) {
     // Without a command, the services are named after their models.
     const bool may_come =
-        settings.command.empty() && one.message.starts_with("there is no service");
+        settings.command.empty() && one.kind == spec::Diagnostic::Kind::UnknownService;
     if (!may_come) lines.push_back(to_string(one));
   }
   if (lines.empty()) return {};

@@ -120,7 +120,10 @@ void EngineFollower::watch_first_start(const Findings& findings) {
   constexpr core::Duration kLongAfter = std::chrono::minutes(15);
   if (SharedState::get().watched) return;
   const core::Time now = io::Loop::now();
-  std::string awaited = printable(findings.awaited);
+  const bool is_idle = findings.start.state == core::ProgressState::Hung;
+  const bool may_load = findings.may_load && !is_idle;
+  std::string awaited =
+      printable(findings.awaited) + (may_load ? ", and may download or load its model" : "");
   if (awaited != start_.printed || now >= start_.printed_at + kRemindsAfter) {
     start_.printed = awaited;
     start_.printed_at = now;
@@ -128,16 +131,14 @@ void EngineFollower::watch_first_start(const Findings& findings) {
   }
   if (settings_.in_place && findings.is_unknown && findings.idle_for >= kUnknownAfter)
     return events_.on_unknown("Fettle cannot relay for the engine at " + awaited);
-  const bool is_idle = findings.start.state == core::ProgressState::Hung;
   if ((!is_idle && now - start_.began < kLongAfter) || std::exchange(alerted_, true)) return;
-  if (is_idle) awaited = awaited.substr(0, awaited.find(", and may download"));
   if (awaited.ends_with('.')) awaited.pop_back();
   events_.on_alert({OwnAlert::About::Outage, "waits",
                     "The engine does not serve " + in_seconds(now - start_.began) +
                         " after its first start: " + awaited + ". Its processes " +
-                        (is_idle ? "are idle" : "still work") + "." + about_first_start_changes() +
-                        " Fettle waits, and does not restart a command that it has not seen "
-                        "serve. To do: read the engine's output."});
+                        (is_idle ? "are idle" : "still work") + "." + about_first_start_changes(),
+                    "Fettle waits, and does not restart a command that it has not seen serve. To "
+                    "do: read the engine's output."});
 }
 
 /// Only llama.cpp with one fixed model surely holds its GPU once it is up.

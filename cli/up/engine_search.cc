@@ -19,18 +19,23 @@
 namespace fettle::cli::up {
 namespace {
 
-std::string why_no_address(const std::vector<std::uint16_t>& numbers, pid_t guard) {
+/// For processes at which no API is to be tried.
+void explain_no_address(Findings& all, pid_t guard) {
   setup::Words ports;
-  ports.reserve(numbers.size());
-  for (const std::uint16_t one : numbers) ports.push_back(std::to_string(one));
+  ports.reserve(all.ports.size());
+  for (const std::uint16_t one : all.ports) ports.push_back(std::to_string(one));
   if (!ports.empty()) {
-    return "it listens at " + few(ports) +
-           ", which Fettle takes for internal ports. If its API is there, put "
-           "http://127.0.0.1:PORT before the `--`";
+    all.awaited = "it listens at " + few(ports) +
+                  ", which Fettle takes for internal ports. If its API is there, put "
+                  "http://127.0.0.1:PORT before the `--`";
+    return;
   }
-  if (std::ranges::any_of(io::processes_below(guard), setup::is_container_client, io::arguments_of))
-    return "it runs a container, which `fettle up` cannot see or restart. Use `fettle setup`";
-  return "it has opened no port yet, and may download or load its model";
+  all.may_load = std::ranges::none_of(io::processes_below(guard), setup::is_container_client,
+                                      io::arguments_of);
+  all.awaited =
+      all.may_load
+          ? "it has opened no port yet"
+          : "it runs a container, which `fettle up` cannot see or restart. Use `fettle setup`";
 }
 
 setup::Words environment_of(pid_t pid) {
@@ -199,7 +204,7 @@ Findings EngineSearch::search(pid_t main) {
     return one.server.address != first.address && is.engine.empty() && is.has_own_api &&
            (!first.identity.has_own_api || is.health_path.empty());
   });
-  if (urls.empty()) all.awaited = why_no_address(all.ports, guard_);
+  if (urls.empty()) explain_no_address(all, guard_);
   if (settings_.in_place && all.servers.empty() && urls.size() > 1 &&
       std::ranges::count(all.ports, urls[0].address.port) == 0) {
     all.awaited = "it listens at port " + std::to_string(urls[1].address.port) +

@@ -24,6 +24,7 @@ struct Findings {
   std::vector<FoundServer> servers;  // those that are up, the likeliest first
   std::vector<std::uint16_t> ports;  // all that the processes listen at
   std::string awaited;               // why a server is not up
+  bool may_load = false;             // it has opened no port, and runs no container
   bool is_unknown = false;           // the first responds, but not as a server that Fettle can use
   core::Duration idle_for{0};        // without CPU, disk or download; only while none is up
   core::Assessment start;            // the same

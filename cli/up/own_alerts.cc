@@ -50,7 +50,7 @@ alerts::Delivery delivery_for(const Settings& settings, const OwnAlert& alert,
   }
   out.title = out.service + " on " + setup::ascii(settings.host) + state;
   // Some receivers show no title.
-  out.text = out.service + " on " + setup::ascii(settings.host) + ": " + alert.text;
+  out.text = out.service + " on " + setup::ascii(settings.host) + ": " + alert.in_full();
   out.key = out.cluster + "/up-" + id + "/" + std::string(to_string(out.status)) + "/" +
             std::to_string(now.ms);
   using Json = nlohmann::ordered_json;

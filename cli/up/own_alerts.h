@@ -22,6 +22,9 @@ struct OwnAlert {
   About about = About::Outage;
   std::string news;  // an open alert is updated only if this differs; empty: it is resolved
   std::string text;
+  std::string next;  // sentences on what Fettle does about it; may be empty
+
+  [[nodiscard]] std::string in_full() const { return next.empty() ? text : text + " " + next; }
 };
 
 /// Sends nothing without a receiver, or if that knows already. It blocks for one try at each

@@ -184,8 +184,8 @@ class Session {
     if (record && (shared_.served || shared_.watched)) resume(*record);
     const auto alert = [this](const OwnAlert& one) {
       if (one.about == OwnAlert::About::Outage && shared_.trial.is_first_start)
-        return stop(fail(Code::Io, one.text.substr(0, one.text.find(" Fettle waits"))));
-      if (!one.news.empty()) note(one.text);
+        return stop(fail(Code::Io, one.text));
+      if (!one.news.empty()) note(one.in_full());
       alerts_.add(one);
       if (one.about == OwnAlert::About::Gpu) warn("gpu", one.news.empty() ? "" : one.text, false);
     };

@@ -6,6 +6,7 @@
 
 #include <thread>
 
+#include "base/text.h"
 #include "cli/client/client.h"
 #include "cli/up/engine_command.h"
 #include "cli/up/install.h"
@@ -117,6 +118,17 @@ class Trial {
     }
   }
 
+  /// The reason of a guard that refuses the restart for now. --install has no --force to waive it.
+  std::optional<std::string> passing_objection() {
+    const auto why = client_.get("/v1/nodes/" + url_part(place_.node) + "/why");
+    if (!why) return std::nullopt;
+    for (const ordered_json& guard : why->at("stop_guards")) {
+      if (guard.at("operator") != "go" && guard.at("waiver") == "--force")
+        return guard.at("reason").get<std::string>();
+    }
+    return std::nullopt;
+  }
+
   void order_restart() {
     const ordered_json order{{"names", ordered_json::array({place_.node})},
                              {"reason", kReason},
@@ -132,10 +144,9 @@ class Trial {
         shared_.run = response->at("run").get<std::uint64_t>();
         return;
       }
-      // --install has no --force.
-      const std::string& what = response.error().what;
-      const std::string why = what.substr(0, what.find(". To restart it all the same"));
-      const bool may_pass = response.error().code != Code::Conflict || why != what;
+      const std::optional<std::string> held = passing_objection();
+      const std::string why = held.value_or(response.error().what);
+      const bool may_pass = response.error().code != Code::Conflict || held;
       if (!may_pass || io::Loop::now() >= until) return shared_.reject(why);
       show("Waiting, because " + why + ".");
     }

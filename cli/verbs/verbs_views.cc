@@ -57,7 +57,7 @@ static void add_incident_filters(CLI::App& command, const std::shared_ptr<std::s
         ->excludes(command.get_option("id"));
   };
   add("since", "DURATION", "only the faults of this time, such as 7d");
-  add("limit", "N", "at most so many incidents");
+  add("limit", "N", "at most so many incidents; a table has 100 by default");
   add("before", "ID", "only those with a lower ID");
 }
 
@@ -87,9 +87,12 @@ void add_views(CLI::App& app, Chosen& chosen) {
     auto* command = app.add_subcommand(verb, help);
     command->add_option("id", chosen.id, "only this one, in full")
         ->type_name(std::string_view(verb) == "nodes" ? "NODE" : "ID");
-    command->callback([&chosen, verb, all, one, query] {
+    command->callback([&chosen, command, verb, all, one, query] {
+      const bool is_paged = std::string_view(verb) == "incidents" && command->count("--limit") == 0;
       if (std::string_view(verb) == "nodes") chosen.takes(chosen.id, Takes::NodeFilter);
-      chosen.act = [&chosen, verb, all, one, query] {
+      chosen.act = [&chosen, verb, all, one, query, is_paged] {
+        if (is_paged && chosen.common.format == Format::Table)
+          *query += query->empty() ? "?limit=100" : "&limit=100";
         const std::string path = std::string("/v1/") + verb;
         if (chosen.common.format == cli::Format::Markdown) {
           return cli::post_mortem(chosen.common, chosen.id);
@@ -113,8 +116,7 @@ void add_views(CLI::App& app, Chosen& chosen) {
   why->callback([&] {
     chosen.takes(chosen.id, Takes::Node);
     chosen.act = [&] {
-      const auto print = [&](ordered_json view) {
-        view["for_user"] = chosen.node.for_user;
+      const auto print = [&](const ordered_json& view) {
         cli::print_why(view, chosen.common.verbose);
       };
       const int code =

@@ -34,6 +34,9 @@ struct Config {
   /// The log is compacted after so much of it; a snapshot of a small state then costs little.
   /// It grows to twice as much at most while the voters have not agreed on their state.
   std::uint64_t compact_entries = 10'000;
+  /// Entries that run Fettle's rules take longer to replay than keys and leases do. After so many
+  /// of them, the next hashed state becomes a snapshot.
+  std::uint64_t compact_decisions = 500;
   std::size_t compact_bytes = std::size_t{16} * 1024 * 1024;
 };
 

@@ -148,6 +148,14 @@ void Voter::caught_up() {
   logged_spec_.reset();
 }
 
+/// The command only writes a key or a lease.
+static bool is_of_store(const core::Command& command) {
+  namespace c = core::command;
+  return std::holds_alternative<c::KvPut>(command) ||
+         std::holds_alternative<c::KvDelete>(command) ||
+         std::holds_alternative<c::LeaseRenew>(command);
+}
+
 void Voter::rights_changed() {
   facts_changed_ = true;
   host_.rights_changed();
@@ -164,7 +172,9 @@ bool Voter::log_has_grown(std::uint64_t times) const {
 /// The state was hashed just now. If a snapshot is due, this state is to be it.
 void Voter::keep_hashed_state() {
   if (next_snapshot_ && engine_.state().hashes.contains(next_snapshot_->index)) return;
-  if (log_has_grown(1)) next_snapshot_ = saved_state();
+  if (!log_has_grown(1) && decisions_ < config_.compact_decisions) return;
+  next_snapshot_ = saved_state();
+  decisions_ = 0;
 }
 
 /// A log of large entries does not wait for the next hash, only for the answer to the last one.
@@ -186,10 +196,10 @@ void Voter::compact() {
   const bool outdated = std::exchange(snapshot_is_outdated_, false);
   if (!acquaintance_.in_group()) return;
   if (outdated) return compact_to(saved_state());
-  if (!log_has_grown(1)) return;
   if (next_snapshot_ && engine_.is_agreed(next_snapshot_->index)) {
     return compact_to(*std::move(next_snapshot_));
   }
+  if (!log_has_grown(1)) return;
   if (log_has_grown(2) || !waits_for_agreement()) compact_to(saved_state());
 }
 
@@ -224,6 +234,7 @@ void Voter::apply(const raft::Entry& entry) {
     FETTLE_ASSERT_MSG(decoded.has_value(), "a committed entry is readable");
     command = *std::move(decoded);
   }
+  if (command && !is_of_store(command->command)) ++decisions_;
   host_.before_apply();
   core::Applied applied;
   if (command) applied = engine_.apply(entry.index, *command);

@@ -255,6 +255,7 @@ class Voter {
   Index loaded_index_;              // of the log's last entry at the start
   Term loaded_term_;                // likewise
   Index compacted_;                 // what Raft was handed a snapshot of last
+  std::uint64_t decisions_ = 0;     // Config::compact_decisions, since a state was last saved
   std::size_t log_bytes_ = 0;       // applied since then
   std::uint64_t saving_ = 0;        // the newest batch
   std::uint64_t saved_ = 0;         // the newest durable one

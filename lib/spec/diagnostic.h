@@ -2,6 +2,7 @@
 // known word. All of a file's are reported in one go.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,9 @@ struct Diagnostic {
   std::string message;
   std::string expected;
   std::string did_you_mean;
+  /// For callers that treat some of them apart.
+  enum class Kind : std::uint8_t { Other, UnknownService, NoServiceToTest, ImpossibleStep };
+  Kind kind = Kind::Other;
 };
 
 /// Adds that nothing is called `name`, at its first use alone, with the nearest of the `known`

@@ -161,7 +161,8 @@ void check_references(const std::vector<Reference>& references,
     add_unknown(
         diagnostics,
         {use.file, use.place.line, use.place.column, use.path,
-         "there is no " + kind + " named '" + shown(use.name) + "'" + cause_in(use.name), "", ""},
+         "there is no " + kind + " named '" + shown(use.name) + "'" + cause_in(use.name), "", "",
+         kind == "service" ? Diagnostic::Kind::UnknownService : Diagnostic::Kind::Other},
         use.name, names);
   }
 }

@@ -6,6 +6,7 @@
 #include "core/model/activity.h"
 #include "core/model/expression.h"
 #include "core/model/host_report.h"
+#include "core/model/impossible_steps.h"
 #include "core/model/playbook_traits.h"
 #include "core/model/spec_keys.h"
 #include "spec/satisfiable.h"
@@ -173,6 +174,16 @@ void warn_of_playbooks(const core::Spec& spec, const std::vector<PlacedPlaybook>
   for (std::size_t i = 0; i < spec.playbooks.size(); ++i) {
     Report report{placed[i].file, Strictness::Apply, warnings, &warnings};
     playbook_warnings::warn_of(spec, spec.playbooks[i], placed[i], report);
+  }
+  for (const core::ImpossibleStep& one : core::impossible_steps(spec)) {
+    if (warnings.size() >= kDiagnosticsMax) return;
+    const auto& [place, path] = placed[one.playbook].steps[one.step];
+    warnings.push_back({.file = placed[one.playbook].file,
+                        .line = place.line,
+                        .column = place.column,
+                        .path = path,
+                        .message = one.why,
+                        .kind = Diagnostic::Kind::ImpossibleStep});
   }
 }
 

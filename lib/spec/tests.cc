@@ -326,7 +326,8 @@ void check_tests(const Tests& tests, const core::Spec& spec, const Names& names,
   if (names.services.empty()) {
     const core::PlaybookTest& first = tests.all.front();
     diagnostics.push_back({first.file, first.line, 1, "tests", "there is no service to test with",
-                           "the files of your services beside this one", ""});
+                           "the files of your services beside this one", "",
+                           Diagnostic::Kind::NoServiceToTest});
     return;
   }
   std::map<std::string, std::string> steps;

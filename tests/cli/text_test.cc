@@ -15,7 +15,7 @@
 #include "cli/client/timeline.h"
 #include "cli/commands/selinux.h"
 #include "core/model/container_name.h"
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 #include "tests/actions/programs.h"
 #include "tests/api/example_state.h"
 
@@ -76,7 +76,7 @@ TEST(CliText, TheViewsHaveTheEnginesNextAct) {
                                    api::services_view(state).at(0).at("nodes").at(0)}) {
     EXPECT_EQ(view.at("next_act").at("what"), std::string(to_string(next.what)));
     EXPECT_EQ(view.at("next_act").at("at").is_null(), next.at == core::kNever);
-    EXPECT_EQ(view.at("next_act").at("text"), next.text);
+    EXPECT_EQ(view.at("next_act").at("text"), next.in_full());
     EXPECT_EQ(view.at("next_act").at("key"), next.key);
     EXPECT_EQ(view.at("container"), "llm2");
   }
@@ -90,9 +90,6 @@ TEST(CliText, WhyNamesTheContainerTheNextActAndItsKey) {
   const std::string text = printed(print_verbose_why, why);
   EXPECT_TRUE(text.contains("runs as:  container llm2 on gpu1\n")) << text;
   EXPECT_TRUE(text.contains("next:     It is restarted. Setting: `hang_after`.\n")) << text;
-  EXPECT_FALSE(text.substr(text.find("\n\n")).contains("once it is healthy")) << text;
-  why["next_act"] = nullptr;
-  EXPECT_TRUE(printed(print_verbose_why, why).contains("once it is healthy"));
 }
 
 TEST(CliText, StatusShowsADivertedNode) {

@@ -353,6 +353,22 @@ TEST_F(Compaction, WaitsNoLongerThanUntilTheLogIsTwiceAsLong) {
   EXPECT_GE(snapshot().meta.index.value, 2 * every);
 }
 
+TEST(LoneVoter, KeepsLittleToReplayUnlessItsLogHasOnlyKeys) {
+  const std::uint64_t every = core::Bounds{}.hash_every;
+  OneVoter m1({"m1"});
+  m1.start();
+  m1.pass(seconds(2));
+  fills_log(m1, every + 10);
+  m1.pass(seconds(1));
+  EXPECT_EQ(m1.voter->raft().snapshot()->meta.index, Index{0});
+  for (std::uint64_t i = 0; i < every; ++i) {
+    m1.voter->write(core::command::Note{"a decision"}, "", [](const auto&) {});
+    if (i % 20 == 0) m1.pass(milliseconds(50));
+  }
+  m1.pass(seconds(1));
+  EXPECT_GE(m1.voter->raft().snapshot()->meta.index.value, 2 * every);
+}
+
 TEST(LoneVoter, ItsFilesAreNotTheSpecAgainAfterOthersHadJoined) {
   OneVoter m1({"m1"});
   m1.config.files_are_spec = true;

@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include "core/paging/outbox.h"
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 #include "core/repair/traffic.h"
 #include "tests/support/engine_story.h"
 
@@ -167,7 +167,7 @@ inline std::string with_two_serving(const std::string& fault) {
 /// The message has the node's next act as it is now, and does not tell the operator to relax.
 inline bool leaves_to_operator(const ToldStory& story, const ToldStory::Message& message,
                                const std::string& node) {
-  const std::string next = next_act(story.engine.state(), node).text;
+  const std::string next = next_act(story.engine.state(), node).in_full();
   return !next.empty() && says(message, next) && !says(message, "Nothing to do");
 }
 

@@ -4,9 +4,9 @@
 
 #include "base/text.h"
 #include "core/repair/director_watches.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/next/without_leader.h"
+#include "core/situation/next_act.h"
 
 namespace fettle::daemon {
 
@@ -39,7 +39,7 @@ void OwnView::add_repairs(const core::State& own) {
       key += "/in_vain";
     }
     faults_[key] = name + " does not serve: " + std::string(core::in_plain_words(node.cause)) +
-                   ". " + next.text;
+                   ". " + next.in_full();
   }
 }
 

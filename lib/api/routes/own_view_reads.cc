@@ -5,8 +5,8 @@
 #include "api/request_text.h"
 #include "api/routes/reads.h"
 #include "api/views/views.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/next/without_leader.h"
+#include "core/situation/next_act.h"
 #include "core/state/time_words.h"
 
 namespace fettle::api {
@@ -36,7 +36,8 @@ void revise_checks(ordered_json& doctor, const core::State& own, const std::stri
   checks.back()["cause"] = "no_leader";
   for (const auto& [name, node] : own.nodes) {
     if (core::is_unfit(node))
-      add_fault(node.service, name + ": " + node.reason + ". " + core::next_act(own, name).text);
+      add_fault(node.service,
+                name + ": " + node.reason + ". " + core::next_act(own, name).in_full());
   }
   for (const ordered_json& check : doctor["checks"]) checks.push_back(check);
   doctor["checks"] = std::move(checks);

@@ -7,6 +7,7 @@
 #include "api/views/spec_diff.h"
 #include "api/views/views.h"
 #include "core/engine/revisions.h"
+#include "core/model/impossible_steps.h"
 
 namespace fettle::api {
 
@@ -72,12 +73,24 @@ Result<core::command::Removal> removal_of(const Request& request) {
                     force == request.query.end() ? "" : force->second);
 }
 
+/// A step that is in force stays, so that it blocks no other change.
+Status check_new_steps(const core::Spec& present, const core::Spec& next) {
+  const std::vector<core::ImpossibleStep> known = core::impossible_steps(present);
+  for (const core::ImpossibleStep& one : core::impossible_steps(next)) {
+    if (std::ranges::count(known, one.name, &core::ImpossibleStep::name) == 0)
+      return fail(Code::Invalid, one.name + ": " + one.why);
+  }
+  return {};
+}
+
 void commit_spec(const Request& request, Backend& backend, ParseOutcome parsed,
                  const AppliedSpec& now, Done done) {
   const auto base = base_of(request);
   if (!base) return done(error(base.error(), request.path));
   const auto removal = removal_of(request);
   if (!removal) return done(error(removal.error(), request.path));
+  if (const Status steps = check_new_steps(now.spec, *parsed.spec); !steps)
+    return done(error(steps.error(), request.path));
   const auto changes = spec_diff(now.spec, *parsed.spec);
   if (query_flag(request, "dry_run")) {
     return done(

@@ -19,7 +19,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/outage_reports.h"
 #include "core/health/troubles.h"
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 #include "core/repair/runs.h"
 #include "core/repair/stops/operator_stop.h"
 #include "spec/advised_commands.h"
@@ -167,7 +167,7 @@ class Doctor {
       if (!node.stop) continue;
       add_problem(false, (service.nodes.size() == 1 ? "it" : spec.name) + " is " +
                              core::operator_stop_in_words(state_, node) + ". " +
-                             core::next_act(state_, spec.name).text);
+                             core::next_act(state_, spec.name).in_full());
     }
   }
 

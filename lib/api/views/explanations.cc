@@ -9,8 +9,8 @@
 #include "core/health/host_reports.h"
 #include "core/health/part_reports.h"
 #include "core/model/unit_name.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/stops/may_stop.h"
+#include "core/situation/next_act.h"
 #include "core/state/hold.h"
 #include "spec/advised_commands.h"
 
@@ -93,7 +93,7 @@ nlohmann::ordered_json next_act_view(const core::State& state, const std::string
   const core::NextAct next = core::next_act(state, node);
   return {{"what", to_string(next.what)},
           {"at", wall_time_view(state, next.at)},
-          {"text", spec::with_engine_names(state.spec, next.text)},
+          {"text", spec::with_engine_names(state.spec, next.in_full())},
           {"key", next.key}};
 }
 

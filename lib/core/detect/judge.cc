@@ -130,8 +130,7 @@ Judgement Judge::observe(const Sample& taken, Duration loop_lag) {
   if (reported == node.reported) return judgement;
   node.reported = std::move(reported);
   node.sequence = ++sequence_;
-  judgement.opinion =
-      Opinion{sample.node, node.revision, node.sequence, grade(node, ended(sample))};
+  judgement.opinion = opinion_of(sample.node, node, ended(sample));
   return judgement;
 }
 
@@ -511,11 +510,20 @@ std::vector<ClassOpinion> Judge::grade(const NodeState& node, Time now) {
   return classes;
 }
 
+Opinion Judge::opinion_of(const std::string& name, const NodeState& node, Time now) const {
+  const Time waits_since = signals_.records().of(node.service, name).assessment.since;
+  return {.node = name,
+          .watch_revision = node.revision,
+          .sequence = node.sequence,
+          .classes = grade(node, now),
+          .waited = now - std::min(waits_since, now)};
+}
+
 std::vector<Opinion> Judge::table(Time now) const {
   std::vector<Opinion> opinions;
   for (const auto& [name, node] : nodes_) {
     if (node.sequence == 0) continue;
-    opinions.push_back({name, node.revision, node.sequence, grade(node, now)});
+    opinions.push_back(opinion_of(name, node, now));
   }
   std::ranges::sort(opinions, {}, &Opinion::node);
   return opinions;
@@ -526,7 +534,7 @@ std::optional<Opinion> Judge::reissue(const std::string& name, Time now) {
   if (found == nodes_.end() || found->second.sequence == 0) return std::nullopt;
   NodeState& node = found->second;
   node.sequence = ++sequence_;
-  return Opinion{name, node.revision, node.sequence, grade(node, now)};
+  return opinion_of(name, node, now);
 }
 
 }  // namespace fettle::core

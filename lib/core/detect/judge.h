@@ -185,6 +185,7 @@ class Judge {
   static bool calls(const ProbeState& probe);
   static bool may_pass_by(const ProbeState& probe, const Sample& sample);
   static std::vector<ClassOpinion> grade(const NodeState& node, Time now);
+  Opinion opinion_of(const std::string& name, const NodeState& node, Time now) const;
   static std::optional<ClassOpinion> answer(const NodeState& node, const Question& question,
                                             Time now);
 

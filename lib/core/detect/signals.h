@@ -44,6 +44,8 @@ class Signals {
   explicit Signals(std::shared_ptr<WorkRecords> records = std::make_shared<WorkRecords>())
       : records_(std::move(records)) {}
 
+  const WorkRecords& records() const { return *records_; }
+
   /// Forgets all other nodes.
   void watch(const std::vector<Watch>& watches);
   /// What the look counts as; `seen`: what it is by itself.

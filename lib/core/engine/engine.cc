@@ -186,6 +186,7 @@ ClientAnswer raise(Applying& ap, const command::RaiseLevel& command) {
   const bool adds_observers = before < kGateOwnObserver && ap.state.level >= kGateOwnObserver;
   if (before < kGateHostReports || adds_observers) assign(ap);
   renew_all(ap);
+  if (ap.state.level >= kGateTrueReports) tell_lacks(ap);
   return answer;
 }
 

@@ -21,6 +21,7 @@
 #include "core/health/quiet.h"
 #include "core/health/serving.h"
 #include "core/health/starts.h"
+#include "core/health/symptom.h"
 #include "core/health/troubles.h"
 #include "core/health/verdicts.h"
 #include "core/health/votes.h"
@@ -92,6 +93,7 @@ void describe(Applying& ap, Incident& incident, const NodeState& node) {
   incident.verdict = std::max(incident.verdict, node.verdict);
   incident.fault_class = node.cause_of.fault_class;
   incident.reason = node.reason;
+  if (ap.state.level >= kGateTrueReports) incident.symptom = symptom_of(ap.state, incident.node);
   incident.votes = votes_of(ap.state, node);
 }
 
@@ -119,10 +121,25 @@ void count_fall(const State& state, Incident& incident, const NodeState& node, V
   if (!killed) ++incident.crashes;
 }
 
+/// For how long work has waited at a node that hangs or stalls. Only an observer that suspects the
+/// node counts, since the others report no end of a wait.
+Duration hangs_for(const State& state, const NodeState& node) {
+  Duration longest{0};
+  if (node.cause != Outcome::NoProgress && node.cause != Outcome::Timeout) return longest;
+  const auto suspects = [](const ClassOpinion& said) {
+    return is_bad(said.grade) || said.findings.activity.state == ProgressState::Stalled;
+  };
+  for (const auto& [observer, held] : node.opinions) {
+    if (held.waited > Duration{0} && std::ranges::any_of(held.classes, suspects))
+      longest = std::max(longest, held.waited + (state.now - held.at));
+  }
+  return longest;
+}
+
 /// It is detected now; it began as long ago as an observer sees it.
 void date(const State& state, Incident& incident, const NodeState& node) {
   const WallTime now = state.wall;
-  incident.mttd_ms = to_ms(users_waited(state, node));
+  incident.mttd_ms = to_ms(std::max(users_waited(state, node), hangs_for(state, node)));
   for (const Vote& vote : incident.votes) {
     if (is_bad(vote.opinion)) incident.mttd_ms = std::max(incident.mttd_ms, vote.age_ms);
   }
@@ -134,6 +151,8 @@ void date(const State& state, Incident& incident, const NodeState& node) {
 /// A stall has proven to be a hang. Its host knows when that began; probes may have seen it late.
 void date_back(const State& state, Incident& incident, const NodeState& node) {
   if (state.level < kGateTrueReports || node.cause != Outcome::NoProgress) return;
+  incident.fault_at =
+      std::min(incident.fault_at, WallTime{state.wall.ms - to_ms(hangs_for(state, node))});
   for (const Vote& vote : incident.votes) {
     if (vote.opinion == Verdict::Down)
       incident.fault_at = std::min(incident.fault_at, WallTime{state.wall.ms - vote.age_ms});

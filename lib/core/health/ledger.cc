@@ -1,7 +1,7 @@
 #include "core/health/ledger.h"
 
 #include <algorithm>
-#include <ranges>
+#include <span>
 #include <utility>
 
 #include "core/health/history.h"
@@ -23,13 +23,13 @@ bool is_of_node(const LedgerRow& row) {
 }
 
 /// The newest row that is wanted, or null.
-LedgerRow* newest(History& history, const auto& wanted) {
-  const auto found = std::ranges::find_if(history.rows | std::views::reverse, wanted);
-  return found == history.rows.rend() ? nullptr : &*found;
+LedgerRow* newest(std::span<LedgerRow> rows, const auto& wanted) {
+  const auto found = std::find_if(rows.rbegin(), rows.rend(), wanted);
+  return found == rows.rend() ? nullptr : &*found;
 }
 
 LedgerRow* open_row_of(History& history, const Incident& incident) {
-  return newest(history,
+  return newest(history.rows,
                 [&](const LedgerRow& row) { return !row.ended && row.incident == incident.id; });
 }
 
@@ -45,8 +45,8 @@ LedgerRow& add_row(const State& state, History& history, LedgerRow row) {
   return history.rows.emplace_back(std::move(row));
 }
 
-/// Null: no fault or stop of that time is known.
-LedgerRow* owner_of(History& history, const UnclaimedHarm& harm) {
+/// The row that the harm belongs to; null: none is of that time.
+LedgerRow* owner_of(std::span<LedgerRow> rows, const UnclaimedHarm& harm) {
   const auto spans = [&](const LedgerRow& row, std::int64_t lead_ms, std::int64_t lag_ms) {
     return row.began.ms - lead_ms <= harm.at.ms &&
            (!row.ended || harm.at.ms <= row.ended->ms + lag_ms);
@@ -56,7 +56,7 @@ LedgerRow* owner_of(History& history, const UnclaimedHarm& harm) {
   };
   const auto is_downtime = [](const LedgerRow& row) { return row.subject.empty(); };
   const auto find = [&](const auto& fits, std::int64_t lead_ms, std::int64_t lag_ms) {
-    return newest(history,
+    return newest(rows,
                   [&](const LedgerRow& row) { return spans(row, lead_ms, lag_ms) && fits(row); });
   };
   if (LedgerRow* row = find(is_at_place, 0, 0)) return row;
@@ -75,9 +75,10 @@ void charge(Applying& ap, LedgerRow& row, const Harm& harm) {
   ap.touched.insert(incident.service);
 }
 
-void claim_harm(Applying& ap, History& history) {
+/// Only a row that is new, or has been dated back, can own harm that none has owned so far.
+void claim_harm(Applying& ap, History& history, LedgerRow& changed) {
   std::erase_if(history.unclaimed, [&](const UnclaimedHarm& one) {
-    LedgerRow* row = owner_of(history, one);
+    LedgerRow* row = owner_of({&changed, 1}, one);
     if (row != nullptr) charge(ap, *row, one.harm);
     return row != nullptr || ap.state.wall.ms - one.at.ms > kClaimedWithinMs;
   });
@@ -109,7 +110,7 @@ bool was_restarted(const State& state, const Incident& incident) {
 LedgerRow& gateway_row(State& state, const std::string& service, const std::string& host,
                        WallSpan gap, const auto& is_same) {
   History& history = history_of(state, service);
-  LedgerRow* row = newest(history, [&](const LedgerRow& one) {
+  LedgerRow* row = newest(history.rows, [&](const LedgerRow& one) {
     return one.kind == RowKind::Gateway && one.subject == host;
   });
   if (row != nullptr && is_same(*row)) return *row;
@@ -134,7 +135,7 @@ void record_fault(Applying& ap, const Incident& incident) {
   LedgerRow& row = *ledger::open_row_of(history, incident);
   row.cause = incident.cause;
   row.began = std::min(row.began, incident.fault_at);
-  ledger::claim_harm(ap, history);
+  ledger::claim_harm(ap, history, row);
 }
 
 void close_fault(State& state, const Incident& incident) {
@@ -188,13 +189,13 @@ void open_downtime(Applying& ap, const std::string& service, RowKind kind, WallT
   if (ap.state.level < kGateTrueReports) return;
   if (kind == RowKind::Outage && has_open_fault(ap.state, service)) return;
   History& history = history_of(ap.state, service);
-  ledger::add_row(ap.state, history, {.kind = kind, .began = from});
-  ledger::claim_harm(ap, history);
+  ledger::claim_harm(ap, history,
+                     ledger::add_row(ap.state, history, {.kind = kind, .began = from}));
 }
 
 void close_downtime(History& history, WallTime at) {
   LedgerRow* row = ledger::newest(
-      history, [](const LedgerRow& one) { return !one.ended && one.subject.empty(); });
+      history.rows, [](const LedgerRow& one) { return !one.ended && one.subject.empty(); });
   if (row != nullptr) row->ended = std::max(row->began, at);
 }
 
@@ -226,7 +227,8 @@ WallTime record_gateway_crash(State& state, const std::string& service, const st
 
 void record_harm(Applying& ap, const std::string& service, UnclaimedHarm harm) {
   History& history = history_of(ap.state, service);
-  if (LedgerRow* row = ledger::owner_of(history, harm)) return ledger::charge(ap, *row, harm.harm);
+  if (LedgerRow* row = ledger::owner_of(history.rows, harm))
+    return ledger::charge(ap, *row, harm.harm);
   if (history.unclaimed.size() == ledger::kUnclaimedMax)
     history.unclaimed.erase(history.unclaimed.begin());
   history.unclaimed.push_back(std::move(harm));

@@ -47,11 +47,6 @@ std::string who_says(const State& state, const NodeState& node, std::size_t vote
   return some + (on_site ? by_vocabulary(state, " witnesses", " observers") : " observers");
 }
 
-/// Only its own host reaches it, and that is lost.
-bool is_unobserved(const State& state, const NodeState& node) {
-  return state.level >= kGateWhatIsLeft && node.observers.empty() && !state.lost.empty();
-}
-
 /// `connection refused at 10.0.0.11:8000 (2 of 3 observers)`.
 std::string reason_of(const Applying& ap, const std::string& name, const NodeState& node,
                       const Answer& worst) {
@@ -345,6 +340,10 @@ bool is_stale(const State& state, const NodeState& node) {
   });
 }
 
+bool is_unobserved(const State& state, const NodeState& node) {
+  return state.level >= kGateWhatIsLeft && node.observers.empty() && !state.lost.empty();
+}
+
 bool is_starting(const State& state, const NodeState& node) { return node.start_until > state.now; }
 
 namespace {
@@ -520,6 +519,8 @@ void take_opinions(Applying& ap, const command::ReportOpinions& report) {
     held = {report.incarnation, opinion.sequence, opinion.classes, ap.state.now, ap.state.wall};
     if (ap.state.level >= kGateCauses) held.diagnosis = opinion.diagnosis;
     if (ap.state.level >= kGateTriggers) held.firings = opinion.firings;
+    if (ap.state.level >= kGateTrueReports)
+      held.waited = std::clamp<Duration>(opinion.waited, Duration{0}, std::chrono::days(1));
     for (const ClassOpinion& c : opinion.classes) {
       if (c.ends_start) node.start_until = Time{};
     }

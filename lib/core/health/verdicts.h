@@ -31,6 +31,9 @@ bool is_stale(const State& state, const NodeState& node);
 /// Those who can tell, and what each says, with the age of the fault they saw; for the incident.
 std::vector<Vote> votes_of(const State& state, const NodeState& node);
 
+/// Only its own host reaches it, and that is lost.
+bool is_unobserved(const State& state, const NodeState& node);
+
 /// The node has not passed yet, and its start_period is not over: people are not told of it.
 bool is_starting(const State& state, const NodeState& node);
 

@@ -112,6 +112,7 @@ struct Opinion {
   std::vector<ClassOpinion> classes;
   Diagnosis diagnosis{};
   Firings firings{};
+  Duration waited{0};  // for how long work has waited there without progress; it only dates a fault
 };
 
 /// Which look of how many is a member's own, where observers take turns; of 1: all look at once.
@@ -229,6 +230,7 @@ void fields(Archive& ar, Opinion& v) {
   ar(v.node, v.watch_revision, v.sequence, v.classes);
   since(ar, kGateCauses, v.diagnosis);
   since(ar, kGateTriggers, v.firings);
+  since(ar, kGateTrueReports, v.waited);
 }
 
 /// False: requests of its users go well all the same.

@@ -6,10 +6,10 @@
 #include "core/health/incidents.h"
 #include "core/health/outage_reports.h"
 #include "core/health/outages.h"
-#include "core/paging/cause_text.h"
 #include "core/repair/menders.h"
-#include "core/repair/next/next_act.h"
-#include "core/repair/slow_restart.h"
+#include "core/situation/cause_text.h"
+#include "core/situation/next_act.h"
+#include "core/situation/situation.h"
 #include "core/state/hold.h"
 #include "core/state/in_place.h"
 
@@ -63,21 +63,12 @@ AlertTask task_for_outage(const State& state, const Incident& outage) {
   const std::string& service = outage.service;
   const bool is_planned =
       is_gap_planned(state, service) && state.now < planned_gap_ends(state, service);
-  const bool restarts = node_due_for_restart(state, service) != nullptr ||
-                        dead_model_outlook(state, service).restarts;
+  const ServiceSpec* spec = find_service(state.spec, service);
+  const bool restarts = spec != nullptr && next_act_without_fault(state, *spec).restarts;
   return is_planned || restarts ? AlertTask::Repairing : AlertTask::Needed;
 }
 
 }  // namespace
-
-const NodeSpec* node_due_for_restart(const State& state, const std::string& service) {
-  const ServiceSpec* spec = find_service(state.spec, service);
-  if (spec == nullptr) return nullptr;
-  const auto found = std::ranges::find_if(spec->nodes, [&](const NodeSpec& node) {
-    return !state.nodes.at(node.name).incident && next_act(state, node.name).restarts;
-  });
-  return found == spec->nodes.end() ? nullptr : &*found;
-}
 
 AlertTask task_of(const State& state, const AlertSubject& subject) {
   AlertTask task = AlertTask::Repairing;

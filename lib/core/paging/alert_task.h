@@ -17,7 +17,4 @@ enum class AlertTask : std::uint8_t {
 
 AlertTask task_of(const State& state, const AlertSubject& subject);
 
-/// A node of the service that has no incident yet, and whose restart is due. Null: there is none.
-const NodeSpec* node_due_for_restart(const State& state, const std::string& service);
-
 }  // namespace fettle::core

@@ -8,6 +8,7 @@
 #include "core/health/serving.h"
 #include "core/paging/alert_task.h"
 #include "core/paging/user_text.h"
+#include "core/situation/narrator.h"
 #include "core/state/report_codec.h"
 
 namespace fettle::core {
@@ -27,10 +28,9 @@ std::string name_of(const State& state, const std::string& service) {
 std::string state_of_only_node(const State& state, const Incident& incident) {
   const NodeState& node = state.nodes.at(incident.node);
   if (crash_loop(incident) && node.verdict != Verdict::Degraded)
-    return incident.crashes == incident.falls ? "keeps crashing" : "keeps failing";
-  if (node.verdict == Verdict::Down) return "is down";
-  if (is_stalled(node)) return "is stalled";
-  return node.verdict == Verdict::Degraded ? "is degraded" : "is recovering";
+    return in_short(condition_of_loop(incident));
+  return in_short(is_bad(node.verdict) ? situation_of_fault(state, incident.node).condition
+                                       : Condition::Healthy);
 }
 
 std::string state_of_outage(const State& state, const Incident& outage) {

@@ -2,11 +2,12 @@
 
 #include "core/health/outage_reports.h"
 #include "core/health/quiet.h"
+#include "core/health/symptom.h"
 #include "core/paging/alert_text.h"
-#include "core/paging/cause_text.h"
 #include "core/paging/outbox.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
+#include "core/situation/cause_text.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {
@@ -61,11 +62,8 @@ void tell_if_bridged(Applying& ap, IncidentId outage) {
         .receiver = state.spec.route.receiver, .severity = Severity::Info, .incidents = {crash.id}};
     notice.key = state.cluster + "/" + over.service + "-bridged/firing/" +
                  message_number(state, ap.index.value);
-    const std::string& reason = is_death(crash.cause) || crash.earlier_faults.empty()
-                                    ? crash.reason
-                                    : crash.earlier_faults.back().reason;
     std::string crashed = only_node_of(state, over.service) != nullptr ? over.service : name;
-    crashed.append(" crashed: ").append(without_observers(reason));
+    crashed.append(" crashed").append(is_death(crash.cause) ? ": " + symptom_of(crash) : "");
     notice.text =
         fit_alert(
             {{Needed, as_sentence(crashed)},

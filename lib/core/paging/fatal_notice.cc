@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "core/health/quiet.h"
-#include "core/paging/cause_text.h"
 #include "core/paging/outbox.h"
+#include "core/situation/cause_text.h"
 
 namespace fettle::core {
 namespace {

@@ -5,14 +5,16 @@
 
 #include "base/text.h"
 #include "core/health/incidents.h"
-#include "core/paging/alert_task.h"
+#include "core/health/symptom.h"
+#include "core/paging/alert_subject.h"
 #include "core/paging/alert_text.h"
-#include "core/paging/cause_text.h"
 #include "core/paging/node_text.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/slow_restart.h"
+#include "core/situation/cause_text.h"
+#include "core/situation/narrator.h"
+#include "core/situation/next_act.h"
 
 namespace fettle::core {
 namespace incident_summary {
@@ -66,7 +68,7 @@ std::string users_of_node(const State& state, const Incident& incident) {
 }
 
 std::string cause_at_node(const State& state, const Incident& incident) {
-  return paragraph({as_statement(without_observers(incident.reason)), cause_text(state, incident)});
+  return paragraph({as_statement(symptom_of(incident)), cause_text(state, incident)});
 }
 
 std::string what_was_done(const State& state, const Incident& incident) {
@@ -82,7 +84,8 @@ std::string what_was_done(const State& state, const Incident& incident) {
 std::string action_at_node(const State& state, const Incident& incident) {
   if (incident.resolved_at || !state.nodes.contains(incident.node))
     return paragraph({what_was_done(state, incident), ending_sentence(state, incident)});
-  const std::string next = next_act(state, incident.node).text;
+  const Situation found = situation_of_fault(state, incident.node);
+  const std::string next = paragraph({found.next.in_full(), task_sentence(found)});
   return next.empty() ? "No repair is due." : next;
 }
 
@@ -95,12 +98,11 @@ IncidentSummary of_outage(const State& state, const Incident& outage) {
             as_sentence(outage.ended)};
   }
   const std::string cause = cause_text(state, outage);
-  const std::string dead_model = dead_model_outlook(state, outage.service).text;
+  const ServiceSpec* service = find_service(state.spec, outage.service);
   IncidentSummary summary{outage_in_words(state, outage),
-                          cause.empty() ? "No error is known." : cause,
-                          dead_model.empty() ? "No repair is due." : dead_model};
-  if (const NodeSpec* due = node_due_for_restart(state, outage.service))
-    summary.action = next_act(state, due->name).text;
+                          cause.empty() ? "No error is known." : cause, "No repair is due."};
+  const NextAct next = service == nullptr ? NextAct{} : next_act_without_fault(state, *service);
+  if (next.what != NextAct::What::Operator && !next.text.empty()) summary.action = next.in_full();
   const std::vector<const Incident*> nodes = subject_of(state, {outage.id}).nodes;
   if (nodes.empty()) return summary;
   const Incident& first = *nodes.front();

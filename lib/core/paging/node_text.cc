@@ -1,32 +1,28 @@
 #include "core/paging/node_text.h"
 
 #include <algorithm>
+#include <array>
+#include <format>
 #include <iterator>
 #include <ranges>
 
 #include "base/text.h"
-#include "core/health/agreement.h"
-#include "core/health/diagnoses.h"
-#include "core/health/hangs.h"
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
 #include "core/health/observed.h"
 #include "core/health/part_reports.h"
 #include "core/health/serving.h"
-#include "core/health/votes.h"
 #include "core/model/unit_name.h"
-#include "core/paging/cause_text.h"
 #include "core/paging/user_text.h"
 #include "core/repair/limits.h"
 #include "core/repair/menders.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/next/runner_repair.h"
 #include "core/repair/observe_mode.h"
-#include "core/repair/refusals.h"
-#include "core/repair/slow_restart.h"
 #include "core/repair/standby.h"
-#include "core/repair/weigh.h"
+#include "core/situation/cause_text.h"
+#include "core/situation/narrator.h"
+#include "core/situation/next_act.h"
 #include "core/state/in_place.h"
 #include "core/state/time_words.h"
 
@@ -34,45 +30,7 @@ namespace fettle::core {
 namespace node_text {
 namespace {
 
-/// Most requests of its service fail, whatever its own verdict says.
-bool has_outage(const State& state, const NodeState& node) {
-  return standing_outage(state, node.service) != nullptr;
-}
-
 using enum AlertPart::Rank;
-
-/// The probe that led to the verdict; empty if no observer names it any more.
-std::string failed_probe(const NodeState& node) {
-  for (const auto& [observer, held] : node.opinions) {
-    const ClassOpinion* said = find_answer(held, node.cause_of);
-    if (said != nullptr && is_bad(said->grade) && said->outcome == node.cause) return said->probe;
-  }
-  return "";
-}
-
-/// A clause that can follow a colon: `connection refused`, `it answers slowly`.
-std::string cause_of(const NodeState& node) {
-  if (!node.fault.text.empty()) return node.fault.text;
-  if (is_convicted(node)) {
-    return node.convicted == Conviction::Stalled ? "users' requests stall there"
-                                                 : "users' requests fail there";
-  }
-  if (node.cause == Outcome::Asleep) return "its engine sleeps";
-  const bool whole = is_death(node.cause) || node.cause == Outcome::Timeout;
-  const std::string probe = failed_probe(node);
-  return (whole ? "" : "it ") + std::string(in_plain_words(node.cause)) +
-         (probe.empty() ? "" : " (probe `" + probe + "`)");
-}
-
-/// The same, unless the node is dead only because Fettle is restarting it for an earlier fault.
-std::string first_cause_of(const State& state, const Incident& incident) {
-  const NodeState& node = state.nodes.at(incident.node);
-  const Run* run = newest_repair(state, incident);
-  const bool restarting = run != nullptr && !is_over(run->state) && run->origin == Origin::Repair;
-  if (restarting && node.cause != incident.cause) return without_observers(incident.reason);
-  const bool follows = restarting && is_death(node.cause) && !is_death(incident.cause);
-  return follows ? without_observers(incident.reason) : cause_of(node);
-}
 
 /// What the newest run that moves traffic has met; empty: nothing.
 std::string failed_isolation(const State& state, const Incident& incident) {
@@ -107,48 +65,34 @@ std::string why_in_traffic(const State& state, const Incident& incident) {
 }
 
 /// `chat-a keeps crashing: 3 times in 4 minutes.`
-std::string loop_sentence(const State& state, const Incident& incident, const NodeState& node) {
-  const bool bad = is_bad(node.verdict);
-  const bool crashes = incident.crashes == incident.falls;
-  return (is_only_node(state, incident.node) ? "It" : incident.node) +
-         (crashes ? " keeps crashing: " : " keeps failing: ") + std::to_string(incident.falls) +
-         " times in " + in_words(state.now - incident.opened) +
-         (bad ? ". This time: " + first_cause_of(state, incident) + "." : ".");
-}
-
-/// The sentence before it has named the service, and said that it does not serve.
-std::string only_fault_sentence(const State& state, const Incident& incident) {
-  const std::string clause = first_cause_of(state, incident);
-  if (incident.cause == Outcome::NoProgress && !clause.starts_with("it "))
-    return as_sentence("It hangs: " + clause);
-  const bool is_whole = clause.starts_with("it ") || clause.starts_with("its ");
-  return is_whole ? as_statement(clause) : as_sentence("It has failed: " + clause);
+std::string loop_sentence(const State& state, const Incident& incident, const Situation& found) {
+  return std::format(
+      "{} {}: {} times in {}.{}", is_only_node(state, incident.node) ? "It" : incident.node,
+      in_short(condition_of_loop(incident)), incident.falls, in_words(state.now - incident.opened),
+      found.symptom.empty() ? "" : " This time: " + found.symptom + ".");
 }
 
 /// `chat-a is down and out of traffic: connection refused.`
-std::string state_sentence(const State& state, const Incident& incident, const NodeState& node,
+std::string state_sentence(const State& state, const Incident& incident, const Situation& found,
                            bool outage) {
   const bool is_only = is_only_node(state, incident.node);
   const std::string name = is_only ? "It" : incident.node;
   const bool traffic = gets_traffic(state, incident.node);
+  const Verdict verdict = state.nodes.at(incident.node).verdict;
+  if (verdict == Verdict::Unknown) return name + " has no verdict yet.";
+  if (!is_bad(verdict))
+    return name + (traffic ? " responds again." : " responds again, but gets no traffic yet.");
+  if (outage && found.condition == Condition::DoesNotStart) return name + " does not start.";
+  // The sentence before has said that the service of an only node does not serve.
+  if (is_only && verdict == Verdict::Down) {
+    return incident.cause == Outcome::NoProgress ? as_sentence("It hangs: " + found.symptom)
+                                                 : as_statement(found.symptom);
+  }
+  if (is_only && outage && found.condition == Condition::Busy) return "Its probes time out.";
   std::string out = traffic || outage ? "" : " and out of traffic";
   if (!outage && !is_only && fails_users(state, incident.node)) out = " and STILL GETS TRAFFIC";
-  if (node.verdict == Verdict::Down) {
-    if (outage && incident.diagnosis.source == Diagnosis::Source::StartLog)
-      return name + " does not start.";
-    if (is_only) return only_fault_sentence(state, incident);
-    return name + " is down" + out + ": " + as_sentence(first_cause_of(state, incident));
-  }
-  if (is_stalled(node)) {
-    return name + " is stalled" + out + ": it hangs, or writes a long response.";
-  }
-  if (node.busy && is_only && has_outage(state, node)) return "Its probes time out.";
-  if (node.busy) return name + " is busy: its probes time out, but it responds to requests.";
-  if (node.verdict == Verdict::Degraded) {
-    return name + " is degraded" + out + ": " + as_sentence(cause_of(node));
-  }
-  if (node.verdict == Verdict::Unknown) return name + " has no verdict yet.";
-  return name + (traffic ? " responds again." : " responds again, but gets no traffic yet.");
+  const Condition condition = verdict == Verdict::Down ? Condition::Down : found.condition;
+  return as_sentence(name + " " + in_short(condition) + out + ": " + found.symptom);
 }
 
 /// `fettle logs` can read it.
@@ -191,79 +135,30 @@ std::string failed_repair(const State& state, const Incident& incident) {
   return as_sentence("The playbook `" + run->playbook + "` failed: " + run->reason);
 }
 
-/// What must be corrected in the playbook that has failed; empty: nothing.
-std::string correction(const State& state, const Incident& incident) {
-  const Run* run = repaired_in_vain(state, incident);
-  if (run == nullptr) return "";
-  const auto& all = state.spec.playbooks;
-  const auto playbook = std::ranges::find(all, run->playbook, &PlaybookSpec::name);
-  return playbook == all.end() ? "" : correction_of(state, incident.node, *playbook);
-}
-
-/// For a fault that no repair will come for, if a restart by hand would not end it either.
-std::string remedy(const State& state, const Incident& incident, const NodeSpec& spec) {
+/// The next act and the task.
+std::vector<AlertPart> act_parts(const State& state, const Incident& incident,
+                                 const Situation& found) {
   const NodeState& node = state.nodes.at(incident.node);
-  if (const std::string wrong = correction(state, incident); !wrong.empty()) {
-    return "To do: " + wrong + ".";
-  }
-  if (needs_more_than_restart(node)) return "";
-  if (node.cause == Outcome::WrongModel) {
-    return "To do: " + advice_on_model(state, incident.node) + ".";
-  }
-  if (!node.proven) return "To do: check that it is started, and that its address is right.";
-  const bool loop = crash_loop(incident) && spec.unit.empty();
-  return loop ? "To do: read its log, since a restart alone does not help." : "";
-}
-
-/// Its fault is of a kind that `restart_slow` is for.
-bool may_be_slow(const NodeState& node) {
-  const bool on_cpu =
-      node.cause == Outcome::Warned && is_canary(node.cause_of) && !node.fault.text.empty();
-  return on_cpu || node.cause == Outcome::Full || node.cause == Outcome::Slow ||
-         node.cause == Outcome::Crawls;
-}
-
-/// The next act, and what the kind of fault adds to it or says in its place.
-std::vector<AlertPart> act_parts(const State& state, const Incident& incident, const NodeSpec& spec,
-                                 const NextAct& next) {
-  const NodeState& node = state.nodes.at(incident.node);
-  if (!is_bad(node.verdict) || kept_out_by_person(node)) return {{Needed, next.text}};
-  const Run* asks = asking_run(state, incident);
-  const bool stuck =
-      next.what == NextAct::What::Operator && asks == nullptr && !next_repair(state, incident.node);
-  std::string advice = stuck ? remedy(state, incident, spec) : "";
-  if (node.cause == Outcome::Differs) {
-    advice =
-        "To do: check the weights and the GPUs. If the model was changed on purpose, run "
-        "`fettle accept " +
-        incident.node + "`.";
-  } else if (next.text.empty() && node.cause == Outcome::WrongModel) {
-    advice = remedy(state, incident, spec);
-  } else if (next.text.empty() && may_be_slow(node)) {
-    advice = slow_restart_outlook(state, incident.node);
-  } else if (next.text.empty() && node.cause != Outcome::Asleep && has_outage(state, node)) {
-    advice = "No repair is due yet. To do: check its load and its log.";
-  } else if (next.text.empty() && node.cause != Outcome::Asleep) {
-    const bool may_restart =
-        !only_observes(state, node.service) && !why_no_own_restart(state, incident.node);
-    advice = std::string(may_restart ? "No repair is due while it serves."
-                                     : "Fettle does not repair a node that still serves.") +
-             " To do: check its load and its log.";
-  }
+  const NextAct& next = found.next;
+  const std::string task = task_sentence(found);
+  if (!is_bad(node.verdict) || kept_out_by_person(node)) return {{Needed, next.in_full()}};
   if (mender_of(state, incident) == Mender::Both) {
-    return {
-        {Needed, next.text},
-        {Needed,
-         advice.empty() && cause_text(state, incident).empty() ? "To do: find the cause." : advice},
-        {Extra, "Restarts go on until you set `keep_trying: false`."}};
+    return {{Needed, next.in_full()},
+            {Needed, task},
+            {Extra, "Restarts go on until you set `keep_trying: false`."}};
   }
-  if (stuck && (!advice.empty() || needs_more_than_restart(node))) return {{Needed, advice}};
+  const Run* asks = asking_run(state, incident);
+  // The task says more than that no act will come.
+  if (next.what == NextAct::What::Operator && asks == nullptr && !task.empty())
+    return {{Needed, task}};
+  // The reasons for these keys name them.
+  constexpr std::array<std::string_view, 5> kNamed{"", "address", "allow", "builtin", "unit"};
+  const bool is_named = std::ranges::contains(kNamed, next.key);
   const bool paused = asks != nullptr && asks->awaits != Awaits::Approval;
-  const bool keyed = !next.key.empty() && !next.text.contains("`" + next.key + "`");
-  return {{Needed, next.text},
+  return {{Needed, next.in_full()},
           {Useful, paused ? as_sentence("Why it paused: " + asks->reason) : ""},
-          {Extra, keyed ? "Related setting: `" + next.key + "`." : ""},
-          {Needed, advice}};
+          {Extra, is_named ? "" : "Related setting: `" + next.key + "`."},
+          {Needed, task}};
 }
 
 std::string observed_sentence(const State& state, const Incident& incident) {
@@ -297,28 +192,20 @@ std::string outlook(const State& state, const Incident& incident, const NextAct&
 }  // namespace
 }  // namespace node_text
 
-bool fails_users(const State& state, const std::string& name) {
-  const Verdict verdict = state.nodes.at(name).verdict;
-  if (verdict == Verdict::Degraded) return fails_users_in_traffic(state, name);
-  return verdict == Verdict::Down && gets_traffic(state, name);
-}
-
-std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage) {
+std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage,
+                                   AdviceIs advice) {
   using namespace node_text;
   const std::string& name = incident.node;
   const NodeState& node = state.nodes.at(name);
+  const Situation found = situation_of_fault(state, name);
   const bool hurts = !outage && fails_users(state, name) && !is_only_node(state, name);
   const bool loop = crash_loop(incident) && !needs_more_than_restart(node);
-  std::vector<AlertPart> parts{{Needed, loop ? loop_sentence(state, incident, node)
-                                             : state_sentence(state, incident, node, outage)}};
-  parts.push_back({Cause, cause_text(state, incident)});
+  std::vector<AlertPart> parts{{Needed, loop ? loop_sentence(state, incident, found)
+                                             : state_sentence(state, incident, found, outage)}};
+  parts.push_back({Cause, cause_text(state, incident, advice)});
   if (hurts && loop) parts.push_back({Needed, "It STILL GETS TRAFFIC."});
-  if (needs_more_than_restart(node)) {
-    parts.push_back({Needed, std::string(advice_on(node.fault.remedy)) + "."});
-  }
-  const NodeSpec* spec = spec_of(state, name);
-  if (!node.proven && is_bad(node.verdict) && spec != nullptr) {
-    parts.push_back({Useful, "It has never been healthy at " + to_string(spec->address) + "."});
+  if (!node.proven && !loop) {
+    parts.push_back({Useful, found.cause});
   } else if (hurts) {
     const std::string why = why_in_traffic(state, incident);
     parts.push_back({Useful, as_sentence("It was not taken out: " + why)});
@@ -331,12 +218,13 @@ std::vector<AlertPart> next_parts(const State& state, const Incident& incident, 
   const NodeSpec* spec = spec_of(state, incident.node);
   if (spec == nullptr) return {};
   const NodeState& node = state.nodes.at(incident.node);
-  const NextAct next = next_act(state, incident.node);
+  const Situation found = situation_of_fault(state, incident.node);
+  const NextAct& next = found.next;
   std::vector<AlertPart> parts{
       {Useful, is_replaced(state, *spec, node) ? "A standby has taken over." : ""},
       {Useful, failed_repair(state, incident)},
       {Useful, observed_sentence(state, incident)}};
-  std::ranges::move(act_parts(state, incident, *spec, next), std::back_inserter(parts));
+  std::ranges::move(act_parts(state, incident, found), std::back_inserter(parts));
   parts.push_back({Extra, outlook(state, incident, next, alone)});
   if (next.what == NextAct::What::Operator && has_log(*spec) && !has_several_parts(state, *spec))
     parts.push_back({Useful, unit_sentence(*spec)});

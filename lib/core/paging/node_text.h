@@ -1,4 +1,4 @@
-// The sentences of an alert about its one node: the fault, what happens next, and where its log
+// Lays out the situation of an alert's one node: the fault, what happens next, and where its log
 // is. The incident's node must be in the state. Pure.
 #pragma once
 
@@ -6,16 +6,15 @@
 #include <vector>
 
 #include "core/paging/alert_text.h"
+#include "core/situation/cause_text.h"
 #include "core/state/state.h"
 
 namespace fettle::core {
 
-/// The node is down, and users' requests still go there.
-bool fails_users(const State& state, const std::string& name);
-
 /// `chat-a is down and out of traffic: connection refused.` `outage`: no node of the service
 /// serves, so it does not matter which gets the traffic.
-std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage);
+std::vector<AlertPart> fault_parts(const State& state, const Incident& incident, bool outage,
+                                   AdviceIs advice);
 
 /// `Fettle restarts it at 11:04:20 UTC.`, and where its log is. `alone`: nothing in the alert needs
 /// an operator.

@@ -14,13 +14,14 @@
 #include "core/model/spec/versioned_keys.h"
 #include "core/paging/alert_subject.h"
 #include "core/paging/alert_task.h"
-#include "core/paging/cause_text.h"
 #include "core/paging/node_text.h"
 #include "core/paging/run_notices.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/slow_restart.h"
+#include "core/situation/cause_text.h"
+#include "core/situation/narrator.h"
+#include "core/situation/next_act.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 #include "core/state/time_words.h"
@@ -168,8 +169,12 @@ AlertParts serving_parts(const State& state, const AlertSubject& subject) {
   return parts;
 }
 
+AdviceIs advice_with(AlertTask task) {
+  return task == AlertTask::Repairing ? AdviceIs::ForLater : AdviceIs::Task;
+}
+
 /// One node in full, and the others by name.
-AlertParts node_parts(const State& state, const AlertSubject& subject) {
+AlertParts node_parts(const State& state, const AlertSubject& subject, AlertTask task) {
   const Incident& first = *subject.nodes.front();
   const bool outage = subject.is_down(first.service);
   const bool is_only = is_only_node(state, first.node);
@@ -180,8 +185,8 @@ AlertParts node_parts(const State& state, const AlertSubject& subject) {
   // What users experience comes first. A node that still gets their requests is that.
   const bool serving_leads = own && (is_only || !hurts);
   AlertParts parts = serving_leads ? serving_parts(state, subject) : AlertParts{};
-  append(parts,
-         own ? fault_parts(state, first, outage) : AlertParts{{Cause, cause_text(state, first)}});
+  append(parts, own ? fault_parts(state, first, outage, advice_with(task))
+                    : AlertParts{{Cause, cause_text(state, first, advice_with(task))}});
   append(parts, playbook_parts(state, subject));
   append(parts, other_node_parts(state, subject));
   if (!serving_leads) append(parts, serving_parts(state, subject));
@@ -193,21 +198,22 @@ AlertParts node_parts(const State& state, const AlertSubject& subject) {
     const std::string& why = state.panics.at(first.service).reason;
     parts.push_back({Useful, "Fettle holds back its repairs, because " + why + "."});
   }
-  append(parts, next_parts(state, first, !held && task_of(state, subject) == AlertTask::Repairing));
+  append(parts, next_parts(state, first, !held && task == AlertTask::Repairing));
   for (const Incident* other : subject.nodes | std::views::drop(1)) {
     if (asking_run(state, *other) == nullptr) continue;
-    parts.push_back({Useful, "For " + other->node + ": " + next_act(state, other->node).text});
+    parts.push_back({Useful, "For " + other->node + ": " + next_act(state, other->node).in_full()});
   }
   return parts;
 }
 
 /// Why users fail at nodes that work: their error, an overload, or one request.
-std::string waiting_advice(const State& state, const AlertSubject& subject) {
-  const std::string text =
-      subject.outages.empty() ? "" : cause_text(state, *subject.outages.front());
-  const bool is_said =
-      !subject.nodes.empty() && cause_text(state, *subject.nodes.front()).contains(text);
-  return is_said ? "" : text;
+std::string waiting_advice(const State& state, const AlertSubject& subject, AdviceIs advice) {
+  if (subject.outages.empty()) return "";
+  const Incident& outage = *subject.outages.front();
+  const bool is_said = !subject.nodes.empty() && shows_diagnosis(state, outage) &&
+                       subject.nodes.front()->diagnosis.cause == outage.diagnosis.cause &&
+                       !cause_text(state, *subject.nodes.front()).empty();
+  return is_said ? "" : cause_text(state, outage, advice);
 }
 
 /// Empty: no playbook keeps the service's only node from serving.
@@ -223,39 +229,47 @@ std::string playbook_gap_sentence(const State& state, const std::string& service
 
 /// For an outage while no node has an incident.
 std::string advice_without_fault(const State& state, const Incident& outage) {
+  const ServiceSpec* service = find_service(state.spec, outage.service);
+  if (service == nullptr) return "";
+  const NextAct next = next_act_without_fault(state, *service);
+  if (next.what != NextAct::What::Operator) return next.in_full();
   const NodeSpec* only = only_node_of(state, outage.service);
-  if (const NodeSpec* due = node_due_for_restart(state, outage.service)) {
-    return (only != nullptr ? "It" : due->name) + " is idle, although it has work. " +
-           next_act(state, due->name).text;
-  }
-  if (DeadModelOutlook dead = dead_model_outlook(state, outage.service); !dead.text.empty())
-    return std::move(dead.text);
   std::string log = only != nullptr ? log_sentence(state, *only, false) : "";
   if (has_advice(state, outage)) return log;
-  if (only != nullptr) return "Its probes pass, so no repair is due. To do: find the cause. " + log;
-  return "No node fails its probes, so no repair is due. To do: see which requests fail, and "
-         "where, with `fettle requests`.";
+  return next.text + (only != nullptr
+                          ? " To do: find the cause. " + log
+                          : " To do: see which requests fail, and where, with `fettle requests`.");
 }
 
-/// What the operator can do about an outage, beyond the repair of its nodes.
-std::string outage_advice(const State& state, const AlertSubject& subject) {
-  std::string gap = playbook_gap_sentence(state, subject.outages.front()->service);
-  if (!gap.empty()) return gap;
+/// Empty: no operator keeps a healthy node of a service with an outage out of traffic.
+std::string quickest_help(const State& state, const AlertSubject& subject) {
   for (const auto& [name, node] : state.nodes) {
     if (node.verdict != Verdict::Healthy || !kept_out_by_person(node)) continue;
     if (!subject.is_down(node.service)) continue;
     std::string text = name + " is healthy, but an operator keeps it out of traffic. ";
     return text.append("The quickest help: fettle restore ").append(name).append(".");
   }
+  return "";
+}
+
+/// What the operator can do about an outage, beyond the repair of its nodes.
+std::string outage_advice(const State& state, const AlertSubject& subject, AlertTask task) {
+  const Incident& outage = *subject.outages.front();
+  std::string gap = playbook_gap_sentence(state, outage.service);
+  if (!gap.empty()) return gap;
+  if (std::string help = quickest_help(state, subject); !help.empty()) {
+    // The title announces a repair, so the text must name it.
+    const bool repairs = subject.nodes.empty() && task == AlertTask::Repairing;
+    return repairs ? advice_without_fault(state, outage) + " " + help : help;
+  }
   const bool planned = std::ranges::any_of(state.nodes, [&](const auto& entry) {
     return is_planned_stop(entry.second) && subject.is_down(entry.second.service);
   });
   if (planned && subject.nodes.empty())
     return "Fettle does not repair planned work. To do: finish it, or start a node.";
-  if (subject.nodes.empty() && is_gap_planned(state, subject.outages.front()->service))
+  if (subject.nodes.empty() && is_gap_planned(state, outage.service))
     return "A planned restart of its only node is under way.";
-  if (!subject.nodes.empty() || subject.outages.front()->resolved_at) return "";
-  return advice_without_fault(state, *subject.outages.front());
+  return !subject.nodes.empty() || outage.resolved_at ? "" : advice_without_fault(state, outage);
 }
 
 /// The incidents that the newest firing message can have been about: an outage first, else the one
@@ -299,15 +313,6 @@ std::vector<const Incident*> nodes_behind(const State& state, const Incident& fi
   return nodes;
 }
 
-/// While Fettle repairs the fault, and after that, the advice on its cause is no task.
-void defer_advice(AlertParts& parts) {
-  const std::string task = "To do: ";
-  for (AlertPart& part : parts) {
-    const std::size_t at = part.rank == Cause ? part.text.find(task) : std::string::npos;
-    if (at != std::string::npos) part.text.replace(at, task.size(), "Advice for later: ");
-  }
-}
-
 }  // namespace
 }  // namespace page_text
 
@@ -315,15 +320,16 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
                       const std::string& preface) {
   using namespace page_text;
   const AlertSubject subject = subject_of(state, page);
+  const AlertTask task = task_of(state, subject);
   AlertParts parts{{Needed, preface}, {Needed, drill_sentence(state, page)}};
   append(parts, headline_parts(state, subject));
-  parts.push_back({Cause, waiting_advice(state, subject)});
+  parts.push_back({Cause, waiting_advice(state, subject, advice_with(task))});
   IncidentId main = *page.begin();
   if (!subject.nodes.empty()) {
-    append(parts, node_parts(state, subject));
+    append(parts, node_parts(state, subject, task));
     main = subject.nodes.front()->id;
   }
-  if (!subject.outages.empty()) parts.push_back({Needed, outage_advice(state, subject)});
+  if (!subject.outages.empty()) parts.push_back({Needed, outage_advice(state, subject, task)});
   if (!subject.troubles.empty()) {
     parts.push_back({Useful, trouble_advice(state, *subject.troubles.front())});
     main = subject.troubles.front()->id;
@@ -333,7 +339,6 @@ AlertText firing_text(const State& state, const std::set<IncidentId>& page,
   // The evidence is in the node's incident.
   if (subject.troubles.empty() && !subject.nodes.empty()) main = subject.nodes.front()->id;
   parts.push_back(more_in(main));
-  if (task_of(state, subject) == AlertTask::Repairing) defer_advice(parts);
   return fit_alert(std::move(parts));
 }
 
@@ -359,9 +364,8 @@ AlertText resolved_text(const State& state, const std::set<IncidentId>& page, Ti
     parts.push_back(
         {Useful, "And " + counted_noun(others - kListedMax, "more incident") + " ended."});
   }
-  if (has_untold_cause(main)) parts.push_back({Cause, cause_text(state, main)});
+  if (has_untold_cause(main)) parts.push_back({Cause, cause_text(state, main, AdviceIs::ForLater)});
   parts.push_back(more_in(main.id));
-  defer_advice(parts);
   return fit_alert(std::move(parts));
 }
 

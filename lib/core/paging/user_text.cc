@@ -4,39 +4,11 @@
 
 #include "base/text.h"
 #include "core/health/dropped_jobs.h"
-#include "core/health/outage_reports.h"
-#include "core/health/serving.h"
 #include "core/paging/alert_text.h"
-#include "core/paging/node_text.h"
-#include "core/repair/next/gateway_watches.h"
-#include "core/repair/next/restart_policy.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {
 namespace {
-
-/// The gateway holds requests only while it expects the node back.
-bool requests_are_held(const State& state, const ServiceSpec& service) {
-  return service.traffic.kind == kGatewayKind && gateway_watch(state, service).recovering &&
-         reported_bypass(state, service.name).empty();
-}
-
-std::string only_node_sentence(const State& state, const NodeSpec& spec) {
-  const NodeState& node = state.nodes.at(spec.name);
-  const std::string& name = node.service;
-  if (const std::string harm = shown_outage(state, name); !harm.empty())
-    return as_sentence(name + " does not serve: " + harm);
-  if (!somebody_serves(state, name)) {
-    const bool is_held = requests_are_held(state, *find_service(state.spec, name));
-    const Incident* incident = node.incident ? &state.incidents.at(*node.incident) : nullptr;
-    const bool is_in_vain = incident != nullptr && keeps_trying(state, *incident);
-    const std::string start = name + " does not serve, and requests ";
-    if (is_held) return start + (is_in_vain ? "fail after a wait." : "wait at the gateway.");
-    return start + (is_slowness(node.cause) ? "get no response." : "fail.");
-  }
-  if (fails_users(state, spec.name)) return "Requests to " + name + " fail or stall.";
-  return name + (is_bad(node.verdict) ? " still takes requests." : " serves again.");
-}
 
 /// With whole seconds before its detection, because the sentence has no finer times.
 WallTime beginning_of_fault(const Incident& incident) {
@@ -47,14 +19,6 @@ WallTime beginning_of_fault(const Incident& incident) {
 }
 
 }  // namespace
-
-std::string without_observers(const std::string& reason) {
-  const std::size_t at = reason.rfind(" (");
-  const bool names_them =
-      at != std::string::npos &&
-      (reason.ends_with(" observers)") || reason.substr(at).starts_with(" (reported by "));
-  return names_them ? reason.substr(0, at) : reason;
-}
 
 std::string counted_noun(std::size_t number, const std::string& noun) {
   return std::to_string(number) + " " + noun + (number == 1 ? "" : "s");
@@ -76,15 +40,6 @@ std::string outage_in_words(const State& state, const Incident& outage) {
   return name + " keeps going down: " + std::to_string(outage.falls) + " times in " +
          in_words(state.now - outage.opened) +
          (outage.resolved_at ? "." : ", and now " + outage.reason + ".");
-}
-
-std::string serving_sentence(const State& state, const std::string& service) {
-  if (const NodeSpec* only = only_node_of(state, service)) return only_node_sentence(state, *only);
-  const Serving serving = serving_of(state, service);
-  if (serving.serving == 0) return "No " + service + " node serves.";
-  return (serving.few() ? "Only " : "") + std::to_string(serving.serving) + " of " +
-         counted_noun(serving.active, service + " node") +
-         (serving.serving == 1 ? " still serves." : " still serve.");
 }
 
 std::string loss_sentences(const std::vector<const Incident*>& incidents) {

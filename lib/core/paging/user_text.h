@@ -13,8 +13,6 @@ const NodeSpec* only_node_of(const State& state, const std::string& service);
 
 /// `chat does not serve: none of 3 nodes responds.`
 std::string outage_in_words(const State& state, const Incident& outage);
-/// `chat does not serve, and requests wait at the gateway.`, or `2 of 3 chat nodes still serve.`
-std::string serving_sentence(const State& state, const std::string& service);
 
 /// `3 requests failed. The restart dropped 9 queued jobs.`; empty: nothing is known to be lost.
 std::string loss_sentences(const std::vector<const Incident*>& incidents);
@@ -25,8 +23,6 @@ std::string saves_sentence(const std::vector<const Incident*>& incidents);
 std::string duration_sentence(const State& state, const Incident& incident,
                               const Incident* of_node);
 
-/// An incident's reason without its `(2 of 3 observers)`.
-std::string without_observers(const std::string& reason);
 /// `1 request`, `2 requests`.
 std::string counted_noun(std::size_t number, const std::string& noun);
 

@@ -8,6 +8,7 @@
 #include "core/health/troubles.h"
 #include "core/model/allow.h"
 #include "core/model/unit_name.h"
+#include "core/model/impossible_steps.h"
 #include "core/repair/parts.h"
 #include "core/repair/refusals.h"
 #include "core/repair/restarts.h"
@@ -219,6 +220,11 @@ void tell_lacks(Applying& ap) {
   add_forbidden_units(ap.state, lacks);
   for (const auto& [what, why] : foreseen_refusals(ap.state))
     lacks[{.trouble = Trouble::Lacks, .thing = "allow/" + what}].push_back(why);
+  if (ap.state.level >= kGateTrueReports) {
+    for (const ImpossibleStep& one : impossible_steps(ap.state.spec))
+      lacks[{.trouble = Trouble::Lacks, .thing = "step/" + one.name}].push_back(one.name + ": " +
+                                                                                one.why);
+  }
   for (const auto& [name, facts] : ap.state.members) {
     add_problems(ap.state, facts, lacks);
     add_slowness(ap.state, facts, lacks);
@@ -239,7 +245,8 @@ void tell_lacks(Applying& ap) {
     }
     // The sentence on a unit is the engine's own, and another version may have written it.
     const bool own_words = ap.state.level >= kGateFreeWording &&
-                           (about.thing.starts_with("unit/") || about.thing.starts_with("allow/"));
+                           (about.thing.starts_with("unit/") || about.thing.starts_with("allow/") ||
+                            about.thing.starts_with("step/"));
     if (own_words && now != lacks.end()) {
       update_trouble(ap, about, now->second.front(), ap.state.incidents.at(id).severity);
     }

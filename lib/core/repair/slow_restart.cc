@@ -154,6 +154,13 @@ void begin(Applying& ap, const std::string& name, const std::string& why) {
        .values = {{"node.reason", "Fettle has restarted " + name + ". The reason: " + why + "."}}});
 }
 
+std::string outlook_with_task(const State& state, const std::string& name) {
+  const SlowOutlook outlook = slow_restart_outlook(state, name);
+  if (!outlook.is_left_to_operator) return outlook.text;
+  return outlook.text + " To do: check its load and its log" +
+         (why_not(state, name) ? ", or restart it." : ".");
+}
+
 void update_warning(Applying& ap, const std::string& name) {
   const ServicePart slow{std::as_const(ap.state).nodes.at(name).service, name};
   const Concern about = about_slowness(slow);
@@ -189,7 +196,7 @@ DeadModelOutlook dead_model_outlook(const State& state, const std::string& servi
     const bool restarts = has_begun || !slow_restart::why_not(state, node.name);
     const std::string next = restarts && !has_begun
                                  ? "Fettle restarts it once if that lasts for about 2 minutes."
-                                 : slow_restart_outlook(state, node.name);
+                                 : slow_restart::outlook_with_task(state, node.name);
     return {.text = std::format("At {}, {}. {}", node.name, *sign, next), .restarts = restarts};
   }
   return {};
@@ -230,24 +237,21 @@ void consider_slow_restart(Applying& ap, const std::string& name) {
   slow_restart::update_warning(ap, name);
 }
 
-std::string slow_restart_outlook(const State& state, const std::string& name) {
+SlowOutlook slow_restart_outlook(const State& state, const std::string& name) {
   if (const Run* run = slow_restart::open_run(state, state.nodes.at(name))) {
-    return "Its planned restart is under way or waits: `fettle runs " +
-           std::to_string(run->id.value) + "`.";
+    return {"Its planned restart is under way or waits: `fettle runs " +
+            std::to_string(run->id.value) + "`."};
   }
   const NodeState& node = state.nodes.at(name);
   if (node.verdict == Verdict::Down)
-    return "It is down now. For its repair: `fettle why " + name + "`.";
-  if (const auto hold = slow_restart::why_not(state, name)) {
-    return "Fettle does not restart it: " + hold->reason +
-           ". To do: check its load and its log, or restart it.";
-  }
-  return "No restart is due. To do: check its load and its log.";
+    return {"It is down now. For its repair: `fettle why " + name + "`."};
+  const auto hold = slow_restart::why_not(state, name);
+  return {hold ? "Fettle does not restart it: " + hold->reason + "." : "No restart is due.", true};
 }
 
 std::string slow_warning(const State& state, const ServicePart& slow, const std::string& text) {
   if (state.level < kGateRestartInPlace || !state.nodes.contains(slow.part)) return text;
-  return text + ". " + slow_restart_outlook(state, slow.part);
+  return text + ". " + slow_restart::outlook_with_task(state, slow.part);
 }
 
 std::string end_of_slow_warning(const ServicePart& slow) {

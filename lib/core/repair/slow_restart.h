@@ -28,8 +28,12 @@ struct DeadModelOutlook {
 };
 DeadModelOutlook dead_model_outlook(const State& state, const std::string& service);
 
-/// For an alert about such a node: whether Fettle restarts it, or what an operator can do.
-std::string slow_restart_outlook(const State& state, const std::string& node);
+/// Whether Fettle restarts a node that is slow.
+struct SlowOutlook {
+  std::string text;
+  bool is_left_to_operator = false;
+};
+SlowOutlook slow_restart_outlook(const State& state, const std::string& node);
 /// A member's warning in MemberReport::slow, with the outlook if it is about one node.
 std::string slow_warning(const State& state, const ServicePart& slow, const std::string& text);
 std::string end_of_slow_warning(const ServicePart& slow);

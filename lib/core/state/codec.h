@@ -24,6 +24,7 @@ void fields(Archive& ar, HeldOpinion& v) {
   ar(v.incarnation, v.sequence, v.classes, v.at, v.wall_at);
   since(ar, kGateCauses, v.diagnosis);
   since(ar, kGateTriggers, v.firings);
+  since(ar, kGateTrueReports, v.waited);
 }
 template <typename Archive>
 void fields(Archive& ar, Vote& v) {
@@ -158,6 +159,7 @@ void fields(Archive& ar, Incident& v) {
   if (ar.level >= kGateTriggers) prose(ar, v.trace);
   since(ar, kGateGateway, v.saved);
   since(ar, kGateOutageWatch, v.update_at);
+  if (ar.level >= kGateTrueReports) prose(ar, v.symptom);
 }
 template <typename Archive>
 void fields(Archive& ar, TaskProgress& v) {

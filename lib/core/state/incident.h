@@ -144,6 +144,9 @@ struct Incident {
   Time calls_since;   // it is critical, and nobody has acknowledged it
   Time escalated_at;  // others were told too
   Time update_at;     // kGateOutageWatch: what its newest message announced is overdue then
+
+  // kGateTrueReports:
+  std::string symptom;  // `reason` without its details (health/symptom.h)
 };
 inline constexpr std::size_t kTimelineMax = 200;
 /// The newest incidents keep what explains them.

@@ -29,6 +29,7 @@ struct HeldOpinion {
   WallTime wall_at;
   Diagnosis diagnosis{};
   Firings firings;
+  Duration waited{0};  // Opinion::waited
 };
 
 /// What a quorum held of a question; it stands until another one does.

@@ -100,7 +100,7 @@ class HostAlone : public testing::Test {
     exits("a");
     passes(minutes(2));
     EXPECT_EQ(restarted, Names{});
-    return next_act(*host->view(), "a").text;
+    return next_act(*host->view(), "a").in_full();
   }
   void restarts_a() {
     is_told();

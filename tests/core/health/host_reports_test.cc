@@ -199,7 +199,8 @@ TEST_F(HostReports, ALostGpuGetsNoRestartAndOneAlertWithItsRemedy) {
   EXPECT_LT(story.heard[0].after, seconds(5));
   const std::string advice = " A restart will not help: the host needs a reboot.";
   EXPECT_EQ(story.heard[0].alert.text,
-            with_two_serving("a is down and out of traffic: ") + kFellOff + "." + advice +
+            with_two_serving("a is down and out of traffic: ") + kFellOff +
+                ". Fettle does not restart it." + advice +
                 " It runs as a.service. The log on m2: `fettle logs a`. More: fettle incidents " +
                 std::to_string(story.last_incident().id.value));
 }

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 
@@ -235,7 +235,7 @@ TEST_F(TwoParts, ALostHostIsNamedAndItsReturnBeginsTheRepair) {
   EXPECT_EQ(story.heard[0].alert.severity, Severity::Critical);
   EXPECT_TRUE(says(story.heard[0], "worker.service on m3 failed: its host was lost"))
       << story.heard[0];
-  EXPECT_EQ(next_act(state(), "a").text,
+  EXPECT_EQ(next_act(state(), "a").in_full(),
             "Fettle restarts all parts once m3 is back. Check that host.");
   EXPECT_EQ(asked(), Names{});
   story.regains("m3");

@@ -112,7 +112,7 @@ TEST(PlannedStops, OneThatLastsGetsOnlyTheDailyReminder) {
   Host host;
   host.stops("a");
   EXPECT_EQ(host.node("a").reason, "stopped by an operator");
-  EXPECT_TRUE(next_act(host.engine.state(), "a").text.contains("stopped by an operator"));
+  EXPECT_TRUE(next_act(host.engine.state(), "a").in_full().contains("stopped by an operator"));
   host.live(hours(23));
   host.reports("a", Verdict::Unknown, StopSign::Awaited);  // its member starts anew
   host.reports("a", Verdict::Unknown, StopSign::None);

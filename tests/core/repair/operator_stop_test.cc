@@ -6,8 +6,8 @@
 
 #include "core/driver/level_policy.h"
 #include "core/repair/next/gateway_watches.h"
-#include "core/repair/next/next_act.h"
 #include "core/repair/own_playbooks.h"
+#include "core/situation/next_act.h"
 #include "tests/support/stop_story.h"
 
 namespace fettle::core::operator_stop_test {
@@ -93,7 +93,7 @@ TEST(OperatorStop, DrainsAtOnceAndIsQuietUntilItsStartHasServed) {
   site.works(hours(8));
   EXPECT_EQ(site.count(kStopUnit), 1U);
   EXPECT_FALSE(site.gateway().recovering);
-  EXPECT_TRUE(next_act(site.engine.state(), "a").text.ends_with("fettle start a"));
+  EXPECT_TRUE(next_act(site.engine.state(), "a").in_full().ends_with("fettle start a"));
 
   const ClientAnswer started = site.tell(command::Start{.name = "chat", .by = "ann"});
   EXPECT_EQ(site.tell(command::Start{.name = "chat"}).number, started.number);

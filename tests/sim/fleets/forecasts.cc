@@ -37,7 +37,8 @@ void Forecasts::delivered(const core::Alert& alert, const std::string& title) {
   for (const auto& node : nodes_) {
     const std::string& name = node->name();
     if (nodes_.size() == 1 || alert.text.contains("fettle logs " + name) ||
-        alert.text.contains(name + " is idle, ") || alert.text.starts_with(name + " of "))
+        alert.text.contains(name + " is idle, ") || alert.text.contains("At " + name + ", ") ||
+        alert.text.starts_with(name + " of "))
       forecast.node = name;
   }
   forecast.denies = core::line_matches(

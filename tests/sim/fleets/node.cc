@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include "gateway/rules/bounds.h"
 #include "tests/sim/fleets/wire.h"
 #include "tests/sim/noise/recorded.h"
 
@@ -74,6 +75,8 @@ std::unique_ptr<gateway::ServerPort> Node::open(const Request* request, bool fre
   const auto link = std::make_shared<Connection>(Connection{.events = &events, .request = request});
   connections_.emplace(++connections_made_, link);
   if (request != nullptr && request->is_of_user()) count_attempt(*request);
+  if (const auto gap = play_.gaps.find(name_); request != nullptr && gap != play_.gaps.end())
+    gap->second.from = gap->second.from.value_or(play_.clock.now());
   link->connected = !fresh && play_.clock.now() < std::exchange(idle_connection_until_, {});
   if (!link->connected) play_.clock.after(kHop, [this, link] { connect(link); });
   return std::make_unique<Port>(*this, connections_made_, link);
@@ -88,7 +91,10 @@ void Node::count_attempt(const Request& request) {
   ++fate.connections.at(index_);
   const Instant now = play_.clock.now();
   const Play::Attempt last = std::exchange(fate.newest, {index_, fate.tries, now});
-  if (last.of_try != fate.tries) return;
+  const bool is_first = last.of_try != fate.tries;
+  fate.was_saved |= is_first ? now - fate.tried_at >= gateway::kTick : fate.was_failed;
+  fate.was_moved |= !is_first;
+  if (is_first) return;
   if (fate.was_dropped && request.api == Api::Responses)
     play_.violate("no harm: a request with a server's tool is sent again: " +
                   request_name(request));
@@ -120,7 +126,11 @@ void Node::closed(std::uint64_t number) {
   if (link->request == nullptr) return;
   if (was_open && play_.behind_fettle)
     play_.trace(name_, request_name(*link->request) + " is closed");
-  if (link->request->is_of_user()) --play_.fates[link->request->id].connections.at(index_);
+  if (link->request->is_of_user()) {
+    Play::Fate& fate = play_.fates[link->request->id];
+    --fate.connections.at(index_);
+    fate.was_failed |= !was_open;
+  }
   if (loading_) after(kHop, [this] { abort_load(); });
 }
 
@@ -238,10 +248,17 @@ void Node::fail(const Link& link, std::string_view message) {
   link->end = Connection::End::Whole;
 }
 
+void Node::note_output(const Connection& link) {
+  if (link.request == nullptr || (link.head && link.head->status != status::kOk)) return;
+  const auto gap = play_.gaps.find(name_);
+  if (gap != play_.gaps.end() && !gap->second.to && is_sound()) gap->second.to = play_.clock.now();
+}
+
 void Node::flush() {
   if (web_server_stands()) return;
   for (const Link& link : std::exchange(unsent_, {})) {
     if (link->is_held) continue;
+    if (link->events != nullptr) note_output(*link);
     if (link->events != nullptr && link->head) link->events->head(*std::exchange(link->head, {}));
     if (link->events != nullptr && !link->bytes.empty()) {
       link->events->body(std::exchange(link->bytes, {}));
@@ -271,6 +288,8 @@ void Node::strike() {
   has_had_fault_ = true;
   if (fault == Fault::SpinningStart) earlier_starts_ = starts_;
   struck_at_ = play_.clock.now();
+  play_.gaps[name_] = {scenario_.crashes() || has_work() ? std::optional(play_.clock.now())
+                                                         : std::nullopt};
   if (scenario_.loses_power()) return lose_power();
   if (scenario_.crashes()) return kill();
   if (fault == Fault::Restart) return restart();

@@ -185,6 +185,8 @@ class Node {
   void write(const Link& link, const std::string& bytes);
   void respond(const Link& link, std::uint16_t status, const std::string& body);
   void fail(const Link& link, std::string_view message);
+  /// Keeps what the books are compared with.
+  void note_output(const Connection& link);
   void flush();
   void lose_engine(std::string_view message);
   void exit();

@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdio>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -50,7 +51,11 @@ struct Play {
     Attempt newest;
     bool was_dropped = false;
     bool open = false;
-    Instant asked_at{0};    // its first try
+    Instant asked_at{0};  // its first try
+    Instant tried_at{0};  // its newest try
+    /// Of that try: a node has ended a connection; one came after that, or after a wait; the proxy
+    /// has made a further one by its own choice.
+    bool was_failed = false, was_saved = false, was_moved = false;
     bool was_read = false;  // an engine has begun with it
     std::uint32_t tool_runs = 0;
     std::array<std::uint32_t, kNodesMax> connections{};  // that are open, by node
@@ -58,6 +63,12 @@ struct Play {
   /// How the clients' tries have ended.
   struct ClientLog {
     std::uint64_t served = 0, rejected = 0, failed = 0, given_up = 0;
+    std::uint64_t saved = 0, moved = 0;  // of those that were served, as in Fate
+  };
+  /// How long a fault has kept a node from serving, as its connections show.
+  struct Gap {
+    std::optional<Instant> from;  // the crash, or since when a request waits at a hung node
+    std::optional<Instant> to;    // its next good response
   };
 
   Play(const Scenario& drawn, bool traces)
@@ -101,6 +112,7 @@ struct Play {
   bool has_had_long_load = false;        // that of Fault::StuckLoad or LookAlike::SlowDisk
   Tally tally;
   ClientLog client_log;
+  std::map<std::string, Gap> gaps;  // by node
   Counts counts;
   std::uint64_t hash = 0;
   std::string violation;  // the first

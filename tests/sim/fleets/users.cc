@@ -137,7 +137,9 @@ void Users::send(const Request& request) {
   Play::Fate& fate = play_.fates[request.id];
   const std::uint32_t number = ++fate.tries;
   fate.open = true;
-  if (number == 1) fate.asked_at = play_.clock.now();
+  fate.tried_at = play_.clock.now();
+  fate.was_failed = fate.was_saved = fate.was_moved = false;
+  if (number == 1) fate.asked_at = fate.tried_at;
   if (play_.tracing && play_.behind_fettle) {
     play_.trace(request_name(request), number > 1 ? "tries again" : to_string(request));
   }
@@ -163,6 +165,9 @@ void Users::conclude(const Request& request, std::uint32_t number) {
   const auto again = end == TryEnd::Whole ? std::nullopt : one->retries_after();
   if (end == TryEnd::Whole) {
     --play_.tally.lost;
+    const Play::Fate& fate = play_.fates[request.id];
+    if (fate.was_saved || fate.was_moved)
+      ++(fate.was_saved ? play_.client_log.saved : play_.client_log.moved);
     play_.tally.served += play_.scenario.cost(request.prompt, request.output());
     play_.served_at = play_.clock.now();
     const Instant waited = one->first_token_at() - play_.fates[request.id].asked_at;

@@ -68,3 +68,17 @@ test('a playbook in observe notes what it would do; the built-in one acts', { ti
     assert.strictEqual(runsOf({ runs }, 'builtin-isolate').length, 1);
   }),
 );
+
+test('a step that can never work is refused, unless it is in force: then it gets an alert', { timeout: 200000 }, () =>
+  Scene.play(async (scene) => {
+    const site = await Site.start(scene, { ...SMALLEST, balancer: undefined, spec: playbook('enforce') });
+    const never = /playbooks\.replace\.switch: traffic\.isolate can never work: chat has no `traffic`/;
+    await scene.bus.until('the alert', ISOLATED_MS, () => site.alerts().some((one) => never.test(one.text)));
+    await assert.rejects(site.fettle('validate', '-f', site.files.spec), /spec\.yaml:\d+:\d+: .*traffic\.isolate can never work/);
+
+    const diff = (text) => site.fettle('apply', '--dry-run', '-f', site.write('next.yaml', text));
+    await diff(site.spec().replace('timeout: 60s', 'timeout: 90s'));
+    const promoting = site.spec().replace('      - {id: back', '      - {id: new, action: service.promote}\n$&');
+    await assert.rejects(diff(promoting), /playbooks.replace.new: service.promote can never work: chat has no node with `role: standby`/);
+  }),
+);

@@ -85,6 +85,9 @@ std::optional<AppliedLimit> allowed_rest(const ProcessSigns& node, Duration hang
     return AppliedLimit{HangLimit::Silence, hang_after};
   }
   if (may_wait) return AppliedLimit{HangLimit::Idle, longer};
+  // Only the `fettled` of a lost host may be away, while its worker computes a step.
+  if (node.has_lost_part())
+    return AppliedLimit{HangLimit::Idle, steps > Duration{0} ? std::min(steps, longer) : longer};
   // An operator's canary may wait behind a job of the usual length.
   const Duration behind_job = node.judges_work() ? std::min(usual, longer) : Duration{0};
   return AppliedLimit{HangLimit::Idle, std::max(idle.length, behind_job)};

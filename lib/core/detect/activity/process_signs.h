@@ -26,6 +26,8 @@ class ProcessSigns {
   /// Users' requests or a queue are the evidence of work, since the server may have no other.
   [[nodiscard]] bool judges_work() const;
   [[nodiscard]] bool has_canary() const;
+  /// The host of another part does not report.
+  [[nodiscard]] bool has_lost_part() const { return record_->parts.has_lost_host(); }
 
   /// Two readings have shown the same counters, with work.
   [[nodiscard]] bool counters_stand() const;

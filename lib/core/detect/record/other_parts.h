@@ -27,6 +27,7 @@ class OtherParts {
   [[nodiscard]] PartsWatch::Role role() const { return heard_.role; }
   /// activity() covers all other hosts. The parts of a lost one count as idle.
   [[nodiscard]] bool is_complete() const { return heard_.is_complete; }
+  [[nodiscard]] bool has_lost_host() const { return heard_.has_lost_host; }
   [[nodiscard]] const std::set<ActivitySign>& signs() const { return heard_.signs; }
   [[nodiscard]] RemoteActivity activity(Time now) const;
   /// PartReport::served_with.

@@ -180,7 +180,10 @@ PlaybookSpec own_restart_playbook(const State& state, const std::string& name) {
   // reads. Parts stop in turn, so their times add up.
   const bool stopped = activity_of(state, node).is == Activity::Stopped;
   Duration grace = stopped || is_in_parts ? std::chrono::seconds(2) : kSilentKilledAfter;
-  if (is_hung(state, service, name)) grace = std::min(grace, hung_killed_after(state));
+  // The restart for a silent canary has waited out a hang's limit (pause_hold()).
+  const bool has_waited = node.cause == Outcome::Timeout && may_only_pause(state, service, node);
+  if (has_waited || is_hung(state, service, name))
+    grace = std::min(grace, hung_killed_after(state));
   for (StepSpec& step : playbook.steps) {
     if (step.declared.means.does == Does::Restart) step.input["kill_after"] = grace;
   }

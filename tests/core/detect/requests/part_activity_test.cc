@@ -35,7 +35,8 @@ TEST(PartActivity, AnIdleHeadHangsOnlyIfItsWorkerIsKnownToRestToo) {
   EXPECT_EQ(hangs_after(worker_shows({CpuRests, GpuRests})), 21);
   EXPECT_EQ(
       hangs_after({.role = PartsWatch::Role::Head, .is_complete = true, .has_lost_host = true}),
-      21);
+      121)
+      << "only its fettled may be away, while the worker computes a step";
   for (const Signs& busy : {Signs{CpuWorks}, Signs{CpuRests, GpuWorks},
                             Signs{CpuRests, GpuUnreadable}, Signs{CpuRests, DataMoved}})
     EXPECT_EQ(hangs_after(worker_shows(busy)), 0) << to_string(*busy.rbegin());

@@ -1,6 +1,6 @@
 // No dead end: how often a node is restarted, what counts as a hang, and that every fault has a
 // next act or an alert. They run against planted defects too (tests/sim/mutants).
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 
 #include <gtest/gtest.h>
 
@@ -232,10 +232,10 @@ TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
   site.stalls("a");
   site.reports("a", {.pending = Pending::None});
   EXPECT_EQ(site.node("a").verdict, Verdict::Down);
-  EXPECT_EQ(site.next().text, "Fettle restarts it at " + site.next().text.substr(22, 8) +
-                                  " UTC, unless it makes progress.");
+  EXPECT_EQ(site.next().in_full(), "Fettle restarts it at " + site.next().in_full().substr(22, 8) +
+                                       " UTC, unless it makes progress.");
   EXPECT_EQ(site.until_restart(), minutes(2));
-  EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(seconds(5))));
+  EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(seconds(1))));
 }
 
 TEST(RestartPolicy, AConfirmedHangIsKilledAfterASecond) {
@@ -418,7 +418,8 @@ TEST(NoDeadEnd, AnAlertDuringARestartNamesTheHangAndNotTheClosedPort) {
   site.live(seconds(5));
   site.dies("a");
   const Incident& incident = site.engine.state().incidents.at(site.node("a").incident.value());
-  const std::string text = fault_parts(site.engine.state(), incident, false).front().text;
+  const std::string text =
+      fault_parts(site.engine.state(), incident, false, AdviceIs::Task).front().text;
   EXPECT_TRUE(text.contains("its heartbeat stands still")) << text;
 }
 
@@ -514,7 +515,7 @@ void expect_no_dead_end(const Fault& fault, const Setting& setting) {
   for (const Duration step : {seconds(20), seconds(100), seconds(120), seconds(300), seconds(600),
                               seconds(1200), seconds(1200)}) {
     ASSERT_EQ(dead_ends.check(site.engine), "");
-    EXPECT_LE(site.next().text.size(), kNextActMax) << site.next().text;
+    EXPECT_LE(site.next().in_full().size(), kNextActMax) << site.next().in_full();
     site.live(step);
     site.pass(Duration{0});
   }
@@ -523,7 +524,7 @@ void expect_no_dead_end(const Fault& fault, const Setting& setting) {
   EXPECT_TRUE(site.engine.state().incidents.at(site.node("a").incident.value()).page);
   EXPECT_LE(site.restarts(), EngineStory::level < kGateKeepTrying ? 2U : 16U);
   EXPECT_TRUE(site.restarts() > 0 || !fault.is_hang_or_death || !setting.restarts)
-      << site.next().text;
+      << site.next().in_full();
 }
 
 TEST(NoDeadEnd, EveryFaultInEverySettingHasANextActOrAnAlert) {

@@ -5,7 +5,7 @@
 #include "core/detect/activity/start_activity.h"
 #include "core/health/hang_limit.h"
 #include "core/repair/next/gateway_watches.h"
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
@@ -114,7 +114,7 @@ class Host : public ToldStory {
     }
     live(Duration{0});
     EXPECT_EQ(dead_ends_.check(engine), "");
-    EXPECT_LE(next().text.size(), kNextActMax);
+    EXPECT_LE(next().in_full().size(), kNextActMax);
   }
   /// The seconds until the next restart is ordered, up to two hours.
   int until_restart() {
@@ -400,13 +400,14 @@ TEST(SpinningStart, TheTimeThatAHostFindsInTheLogReplacesTheAgeOfTheProcess) {
 TEST(LongStart, TheAlertSaysHowLongAWatchedStartTook) {
   Host host(slow_starters({"a"}));
   host.crashes();
-  EXPECT_FALSE(host.next().text.contains("usually"));
+  EXPECT_FALSE(host.next().in_full().contains("usually"));
   host.start_succeeds("a", minutes(4));
   host.waits(hours(2));
   host.begin();
   host.crashes();
   host.waits(minutes(1));
-  EXPECT_TRUE(host.next().text.ends_with("A start usually takes 4 minutes.")) << host.next().text;
+  EXPECT_TRUE(host.next().in_full().ends_with("A start usually takes 4 minutes."))
+      << host.next().in_full();
   EXPECT_TRUE(host.heard.at(0).alert.text.contains("usually takes 4 minutes")) << host.heard.at(0);
 }
 
@@ -461,7 +462,7 @@ TEST(HungStart, AnOperatorsStartThatHangsBehind503IsRestartedToo) {
   EXPECT_FALSE(host.node("a").incident);
   host.start.idle = true;
   host.reports("a", StopSign::Starting);
-  EXPECT_EQ(host.restarts(), 1U) << host.next().text;
+  EXPECT_EQ(host.restarts(), 1U) << host.next().in_full();
 }
 
 TEST(HungStart, WhatItsHostSawBeforeARebootStillCounts) {
@@ -503,7 +504,7 @@ TEST(EarlyFault, ItsProcessIsNotTakenForASupervisorsReplacement) {
                  .host = is_hang ? HostReport{.life = 2, .start = host.start} : HostReport{}});
     }
     host.waits(seconds(5));
-    ASSERT_EQ(host.restarts(), 1U) << host.next().text;
+    ASSERT_EQ(host.restarts(), 1U) << host.next().in_full();
     const Task& task = host.performed.back();
     const Time fault = task.deadline - std::get<Duration>(task.input.at("fault_age"));
     EXPECT_GT(fault - spawned_at, seconds(5)) << "within that time, its host would spare it";
@@ -546,7 +547,8 @@ TEST(GpuTurn, AStartWaitsForAllItsGpusAndUnknownOnesBlockNobody) {
   for (const char* name : {"a", "b", "c", "d"}) host.crashes(name);
   EXPECT_EQ(units_of(host, kRestartUnit), (Names{"a.service", "c.service", "d.service"}));
   host.start_succeeds("a", minutes(2));
-  EXPECT_TRUE(host.next("b").text.contains("c is starting on the same GPU")) << host.next("b").text;
+  EXPECT_TRUE(host.next("b").in_full().contains("c is starting on the same GPU"))
+      << host.next("b").in_full();
   host.start_fails("c");
   EXPECT_EQ(units_of(host, kRestartUnit).back(), "b.service");
 }
@@ -704,7 +706,7 @@ TEST_F(HungRunner, IsEndedAloneAndTheRestartFollowsIfThatFails) {
   EXPECT_EQ(host.restarts(), 2U);
   EXPECT_FALSE(orders_runner());
   EXPECT_FALSE(flag_option(host.performed.back().input, "again"));
-  EXPECT_FALSE(host.next().text.contains("runner"));
+  EXPECT_FALSE(host.next().in_full().contains("runner"));
 }
 
 TEST_F(HungRunner, AFreezeHoldsBackEachOfTheTwoStops) {

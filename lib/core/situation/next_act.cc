@@ -1,4 +1,4 @@
-#include "core/repair/next/next_act.h"
+#include "core/situation/next_act.h"
 
 #include <algorithm>
 #include <utility>
@@ -23,6 +23,7 @@
 #include "core/repair/parts.h"
 #include "core/repair/refusals.h"
 #include "core/repair/restarts.h"
+#include "core/repair/slow_restart.h"
 #include "core/repair/weigh.h"
 #include "core/state/run_facts.h"
 #include "core/state/time_words.h"
@@ -32,9 +33,21 @@ namespace next {
 
 using What = NextAct::What;
 
-NextAct none(std::string text, std::string key = "") {
-  return {.what = What::Operator, .text = std::move(text), .key = std::move(key)};
+NextAct none(std::string text, std::string advice = "", std::string key = "") {
+  return {.what = What::Operator,
+          .text = std::move(text),
+          .key = std::move(key),
+          .advice = std::move(advice)};
 }
+
+NextAct advised(NextAct act, std::string advice) {
+  act.advice = std::move(advice);
+  return act;
+}
+
+constexpr const char* kCheckShared = "Check what they share.";
+constexpr const char* kToUnfreeze = "To end that now: `fettle unfreeze`.";
+constexpr const char* kWaitsForYou = "Fettle waits for you.";
 
 /// With the seconds if it is soon.
 std::string time_of(const State& state, Time at) {
@@ -124,10 +137,13 @@ NextAct of_operator_stop(const State& state, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   const std::string command = "fettle start " + name;
   if (!node.stop->until)
-    return {.text = "It stays stopped, and nobody is alerted. To start it: " + command};
-  return {What::Wait, state.now + std::chrono::milliseconds(node.stop->until->ms - state.wall.ms),
-          "Fettle starts it at " + clock_time(*node.stop->until, state.wall) +
-              ", and alerts nobody until then. To start it now: " + command};
+    return {.text = "It stays stopped, and nobody is alerted.",
+            .advice = "To start it: " + command};
+  return {.what = What::Wait,
+          .at = state.now + std::chrono::milliseconds(node.stop->until->ms - state.wall.ms),
+          .text = "Fettle starts it at " + clock_time(*node.stop->until, state.wall) +
+                  ", and alerts nobody until then.",
+          .advice = "To start it now: " + command};
 }
 
 std::string harm_in_words(StartHarm harm) {
@@ -147,7 +163,7 @@ NextAct with_usual_start(const State& state, const NodeState& node, NextAct act)
       node.verdict != Verdict::Down)
     return act;
   const std::string more = " A start usually takes " + in_words(usual) + ".";
-  if (act.text.size() + more.size() <= kNextActMax) act.text += more;
+  if (act.in_full().size() + more.size() <= kNextActMax) act.text += more;
   return act;
 }
 
@@ -155,14 +171,18 @@ NextAct of_run(const State& state, const Run& run) {
   const std::string number = std::to_string(run.id.value);
   const std::string playbook = "The playbook `" + run.playbook + "`";
   if (run.awaits == Awaits::Approval)
-    return none(playbook + " needs your approval: `fettle approve " + number + "`.", "mode");
+    return none(kWaitsForYou, playbook + " needs your approval: `fettle approve " + number + "`.",
+                "mode");
   if (run.awaits != Awaits::Nothing)
-    return none(playbook + " has paused. To let it go on: `fettle resume " + number + "`.");
+    return none(kWaitsForYou,
+                playbook + " has paused. To let it go on: `fettle resume " + number + "`.");
   const Time at = deadline_of(state, run);
   const std::string time = time_of(state, at);
   const StepProgress* step = step_of(run);
-  if (run.origin != Origin::Repair)
-    return {What::Repair, at, playbook + " is running; its step ends by " + time + "."};
+  if (run.origin != Origin::Repair) {
+    const std::string what = is_slow_restart(state, run) ? "Its planned restart" : playbook;
+    return {What::Repair, at, what + " is running; its step ends by " + time + "."};
+  }
   if (ends_only_runner(state, run) && !of_held_restart(state, run))
     return {What::Repair, at,
             "Fettle replaces one model's hung runner, and restarts the node if that fails."};
@@ -184,71 +204,68 @@ NextAct without_restart(const State& state, const std::string& name, NoRestart w
               "It may be starting, so Fettle waits until " + time_of(state, node.start_until) + ".",
               "start_period"};
     case NoRestart::NeverHealthy:
-      return none(
-          "It has never been healthy, so Fettle does not restart it. Check its `address`, and "
-          "start it.",
-          "address");
+      return none("It has never been healthy, so Fettle does not restart it.",
+                  "Check its `address`, and start it.", "address");
     case NoRestart::WouldNotHelp:
       if (needs_more_than_restart(node))
         return none(std::string(advice_on(node.fault.remedy)) + ".");
       if (node.cause == Outcome::WrongModel)
-        return none("A restart will not help: " + advice_on_model(state, name) + ".", "model");
-      return none("A restart will not help, so Fettle makes none. Check the server.");
+        return none("A restart will not help: " + advice_on_model(state, name) + ".", "", "model");
+      return none("A restart will not help, so Fettle makes none.", "Check the server.");
     case NoRestart::MayBeLoading:
       if (is_convicted(node))
-        return none("Fettle restarts no node for 503 or a 4xx. Read its log.");
-      return none("It may be loading, so Fettle does not restart it. If that lasts, read its log.");
+        return none("Fettle restarts no node for 503 or a 4xx.", "Read its log.");
+      return none(node.start.life == 0
+                      ? "It may be loading, so Fettle does not restart it."
+                      : "It may be loading, so Fettle restarts it only if its start hangs.",
+                  "If that lasts, read its log.");
     case NoRestart::TurnedOff:
-      return none("The key `builtin` turns restarts off. Run " + by_hand + ".", "builtin");
+      return none("The key `builtin` turns restarts off.", "Run " + by_hand + ".", "builtin");
     case NoRestart::StoppedByOperator:
-      return none("An operator stopped it, so Fettle leaves it stopped. To start it: " + by_hand +
-                  ".");
+      return none("An operator stopped it, so Fettle leaves it stopped.",
+                  "To start it: " + by_hand + ".");
     case NoRestart::StoppedByPlaybook:
-      return none("The playbook `" + node.stopped_by +
-                  "` stopped it, and that holds. To start it: " + by_hand + ".");
+      return none("The playbook `" + node.stopped_by + "` stopped it, and that holds.",
+                  "To start it: " + by_hand + ".");
     case NoRestart::DidNotHelp:
-      return none("Two restarts did not help, so Fettle makes no more. Read its log, then run " +
-                      by_hand + ".",
+      return none("Two restarts did not help, so Fettle makes no more.",
+                  "Read its log, then run " + by_hand + ".",
                   state.level >= kGateKeepTrying ? "keep_trying" : "");
     case NoRestart::DidHarm:
       return none("Two starts came with harm, the last with " +
-                  harm_in_words(state.incidents.at(node.incident.value()).own_restarts.harm) +
-                  ", so Fettle makes no more. Correct the cause, then run " + by_hand + ".");
+                      harm_in_words(state.incidents.at(node.incident.value()).own_restarts.harm) +
+                      ", so Fettle makes no more.",
+                  "Correct the cause, then run " + by_hand + ".");
     case NoRestart::PortTaken:
-      return none("Another process has its port. End that process, and Fettle restarts the node.");
+      return none("Another process has its port.",
+                  "End that process, and Fettle restarts the node.");
     case NoRestart::PlaybookRestarted:
-      return none(
-          "It was restarted once already, so Fettle makes no more. Read its log, then run " +
-              by_hand + ".",
-          "limits");
+      return none("It was restarted once already, so Fettle makes no more.",
+                  "Read its log, then run " + by_hand + ".", "limits");
     case NoRestart::NotPossible:
       break;
   }
   const Code code = why_no_restart(state, name).value().code;
   const NodeSpec* spec = spec_of(state, name);
   if (spec == nullptr || spec->unit.empty())
-    return none(
-        "Fettle cannot restart it: its spec has no `unit` or `container`. Restart it by hand.",
-        "unit");
+    return none("Fettle cannot restart it: its spec has no `unit` or `container`.",
+                "Restart it by hand.", "unit");
   if (code == Code::Refused)
-    return none(
-        "Fettle may not restart it: `allow` on its host does not list it. Restart it by hand.",
-        "allow");
+    return none("Fettle may not restart it: `allow` on its host does not list it.",
+                "Restart it by hand.", "allow");
   if (const PartSpec* part = lost_part(state, *spec)) {
-    return none("Fettle restarts all parts once " + part->host + " is back. Check that host.");
+    return none("Fettle restarts all parts once " + part->host + " is back.", "Check that host.");
   }
-  return none("Fettle cannot restart it: it does not reach fettled on its host. Check that host.",
-              "host");
+  return none("Fettle cannot restart it: it does not reach fettled on its host.",
+              "Check that host.", "host");
 }
 
 /// It may be writing a long response, or compiling.
 NextAct of_stall(const State& state, const ServiceSpec& service, const std::string& name) {
   const NodeState& node = state.nodes.at(name);
   if (awaits_reply(state, node)) {
-    return none(
-        "It awaits a reply from another server, so Fettle does not restart it. Check that server, "
-        "or set `hang_after`.",
-        "hang_after");
+    return none("It awaits a reply from another server, so Fettle does not restart it.",
+                "Check that server, or set `hang_after`.", "hang_after");
   }
   Patience patience = patience_with(state, service, node);
   const bool counted = answer_to(node, kProgress).cause == Outcome::NoProgress;
@@ -276,21 +293,23 @@ NextAct of_stall(const State& state, const ServiceSpec& service, const std::stri
   const auto why_not = why_no_own_restart(state, name);
   const auto frozen = why_not ? std::nullopt : freeze_hold(state, service.name);
   if (frozen && frozen->until > at) {
-    return {What::Wait, frozen->until,
-            "Fettle is frozen, so it restarts it no sooner than " + time_of(state, frozen->until) +
-                ". To end that now: `fettle unfreeze`."};
+    return advised({What::Wait, frozen->until,
+                    "Fettle is frozen, so it restarts it no sooner than " +
+                        time_of(state, frozen->until) + "."},
+                   kToUnfreeze);
   }
   const std::string time = time_of(state, at);
-  std::string text =
-      why_not || service.observes
-          ? "It counts as hung by " + time + ", unless it makes progress. Then restart it by hand."
-          : "Fettle restarts it by " + time + ", unless it makes progress.";
-  if (const PartSpec* part = lost_part(state, *spec_of(state, name)))
-    text = "It counts as hung by " + time + ". Fettle restarts all parts once " + part->host +
+  const bool restarts = !why_not && !service.observes;
+  std::string text = (restarts ? "Fettle restarts it by " : "It counts as hung by ") + time +
+                     ", unless it makes progress.";
+  const PartSpec* lost = lost_part(state, *spec_of(state, name));
+  if (lost != nullptr)
+    text = "It counts as hung by " + time + ". Fettle restarts all parts once " + lost->host +
            " is back.";
   if (is_working(state, service, node) && count_finding(node, kProcess, &Findings::preparing) > 0)
     text = "It is compiling or loading. " + text;
-  return {What::Wait, at, std::move(text), patience.key, !why_not && !service.observes};
+  return {What::Wait,   at,       std::move(text),
+          patience.key, restarts, restarts || lost != nullptr ? "" : "Then restart it by hand."};
 }
 
 NextAct of_back_off(const State& state, const NodeState& node, Time at) {
@@ -316,7 +335,7 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
   const NodeState& node = state.nodes.at(name);
   const bool is_own = repair.playbook.origin == Origin::Repair;
   if (const std::string wrong = correction_of(state, name, repair.playbook); !wrong.empty())
-    return none("Its repair cannot run until you " + wrong + ".", "allow");
+    return none("Its repair cannot run until you " + wrong + ".", "", "allow");
   const std::string does =
       is_own ? "Fettle restarts it" : "The playbook `" + repair.playbook.name + "` runs";
   if (repair.holds.empty()) return {What::Repair, state.now, does + " now."};
@@ -328,13 +347,14 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     for (const Run& run : open_runs(state)) {
       if (run.service == node.service) at = std::max(at, deadline_of(state, run));
     }
-    return {What::Wait, at,
-            "Several nodes failed together, so Fettle repairs one at a time. The present repair "
-            "ends by " +
-                time_of(state, at) + ". Check what they share."};
+    return advised({What::Wait, at,
+                    "Several nodes failed together, so Fettle repairs one at a time. The present "
+                    "repair ends by " +
+                        time_of(state, at) + "."},
+                   kCheckShared);
   }
   if (hold.until == kNever) {
-    return none("Its repair is held back with no end in sight: " + clause(hold.reason) + ".",
+    return none("Its repair is held back with no end in sight: " + clause(hold.reason) + ".", "",
                 key_of(hold.rule));
   }
   const std::string then = does + " at " + time_of(state, hold.until);
@@ -357,10 +377,9 @@ NextAct of_intent(const State& state, const std::string& name, const Intent& rep
     case Rule::FailedBefore:
       return {What::Repair, hold.until, then + ", after a failed try."};
     case Rule::Freeze:
-      return {What::Repair, hold.until,
-              then + ", when the freeze ends. To end that now: `fettle unfreeze`."};
+      return advised({What::Repair, hold.until, then + ", when the freeze ends."}, kToUnfreeze);
     case Rule::Panic:
-      return {What::Repair, hold.until, then + ", unless more nodes fail. Check what they share."};
+      return advised({What::Repair, hold.until, then + ", unless more nodes fail."}, kCheckShared);
     default:
       return {What::Repair, hold.until, then + ": " + clause(hold.reason) + ".", key_of(hold.rule)};
   }
@@ -372,7 +391,7 @@ NextAct of_return(const State& state, const std::string& name) {
     return {What::Return, state.now, "It is healthy, and gets traffic again now."};
   const Hold& hold = last_to_end(plan.traffic->holds);
   if (hold.until == kNever)
-    return none("It is healthy, and stays out of traffic: " + clause(hold.reason) + ".",
+    return none("It is healthy, and stays out of traffic: " + clause(hold.reason) + ".", "",
                 key_of(hold.rule));
   return {What::Return, hold.until,
           "It is healthy, and gets traffic again at " + time_of(state, hold.until) + "."};
@@ -416,7 +435,7 @@ NextAct of_fault(const State& state, const ServiceSpec& service, const std::stri
   if (is_stalled(node)) return of_stall(state, service, name);
   const bool down = node.verdict == Verdict::Down;
   if (service.observes && down)
-    return none("The service is in observe mode, so Fettle repairs nothing. Repair it by hand.",
+    return none("The service is in observe mode, so Fettle repairs nothing.", "Repair it by hand.",
                 "mode");
   if (const auto repair = next_repair(state, name); repair && !service.observes) {
     NextAct next = of_intent(state, name, *repair);
@@ -428,9 +447,8 @@ NextAct of_fault(const State& state, const ServiceSpec& service, const std::stri
     return of_stall(state, service, name);
   if (!down && node.admin == Admin::InService) return {};
   if (may_be_of_version(state, name))
-    return none(
-        "Its new version may be the cause, so Fettle leaves it to the rollout. See `fettle "
-        "rollout`.");
+    return none("Its new version may be the cause, so Fettle leaves it to the rollout.",
+                "See `fettle rollout`.");
   if (!down && service.restart_slow && is_slowness(node.cause)) {
     return none("It gets traffic again once it is healthy. No restart is due yet.");
   }
@@ -438,9 +456,9 @@ NextAct of_fault(const State& state, const ServiceSpec& service, const std::stri
     return none("Fettle restarts no degraded node. It gets traffic again once it is healthy.");
   if (const auto why = why_no_own_restart(state, name)) return without_restart(state, name, *why);
   if (node.owner == Owner::Person)
-    return none(
-        "An operator has put it into traffic, so Fettle does not repair it. Repair it by hand.");
-  return none("Its playbook has run, and does not run again for this fault. Read its log.",
+    return none("An operator has put it into traffic, so Fettle does not repair it.",
+                "Repair it by hand.");
+  return none("Its playbook has run, and does not run again for this fault.", "Read its log.",
               "limits");
 }
 

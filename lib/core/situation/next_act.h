@@ -1,5 +1,5 @@
-// NextAct: what happens next to a node that does not serve, and when; or why nothing will. Alerts,
-// `fettle why` and the web UI all say this. If no act will come, an operator is alerted
+// NextAct: what happens next to a node that does not serve, and when; or why nothing will. It is a
+// part of the node's situation. If no act will come, an operator is alerted
 // (kGateNoDeadEnd). Pure.
 #pragma once
 
@@ -21,13 +21,16 @@ struct NextAct {
   };
   What what = What::Nothing;
   Time at = kNever;  // of Nothing and Operator
-  /// Whole sentences, of at most kNextActMax characters apart from names. They have the time, or
-  /// else the reason and what the operator can do: `Fettle restarts it at 11:04:20 UTC, unless it
-  /// makes progress.` The node is "it".
+  /// Whole sentences with the time, or else the reason: `Fettle restarts it at 11:04:20 UTC, unless
+  /// it makes progress.` The node is "it". Empty only with What::Nothing.
   std::string text;
   std::string key;  // of the configuration, which changes this: `hang_after`; may be empty
   bool restarts =
-      false;  // the text promises that a restart begins by `at`, unless the node recovers
+      false;           // the text promises that a restart begins by `at`, unless the node recovers
+  std::string advice;  // sentences on what the operator can do; may be empty
+
+  /// Both texts, of at most kNextActMax characters apart from names.
+  [[nodiscard]] std::string in_full() const { return advice.empty() ? text : text + " " + advice; }
 };
 inline constexpr std::size_t kNextActMax = 160;
 

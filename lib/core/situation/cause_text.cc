@@ -1,4 +1,4 @@
-#include "core/paging/cause_text.h"
+#include "core/situation/cause_text.h"
 
 #include <cctype>
 
@@ -37,6 +37,10 @@ std::string cause_sentence(const Diagnosis& found) {
   return type.empty() || found.may_be_quoted() ? "" : "The engine failed with " + type + ".";
 }
 
+bool fails_at_serving_nodes(const State& state, const Incident& incident) {
+  return is_outage(state, incident) && somebody_serves(state, incident.service);
+}
+
 }  // namespace
 
 Diagnosis diagnosis_of(const State& state, const Incident& incident) {
@@ -53,12 +57,18 @@ Diagnosis diagnosis_of(const State& state, const Incident& incident) {
   return of_repair.cause.empty() ? found : combined(found, of_repair);
 }
 
-std::string cause_text(const State& state, const Incident& incident) {
-  if (state.level < kGateCauses) return "";
-  if (!incident.node.empty()) return cause_text(diagnosis_of(state, incident));
-  if (!is_outage(state, incident) || !somebody_serves(state, incident.service)) return "";
-  const std::string advice = reported_outage_advice(state, incident.service);
-  return advice.empty() ? cause_text(incident.diagnosis) : advice;
+bool shows_diagnosis(const State& state, const Incident& incident) {
+  if (state.level < kGateCauses) return false;
+  return !incident.node.empty() || (fails_at_serving_nodes(state, incident) &&
+                                    reported_outage_advice(state, incident.service).empty());
+}
+
+std::string cause_text(const State& state, const Incident& incident, AdviceIs advice) {
+  if (shows_diagnosis(state, incident)) return cause_text(diagnosis_of(state, incident), advice);
+  if (state.level < kGateCauses || !fails_at_serving_nodes(state, incident)) return "";
+  // A host's advice ends with a task.
+  return advice == AdviceIs::Task ? reported_outage_advice(state, incident.service)
+                                  : cause_text(incident.diagnosis, advice);
 }
 
 bool has_advice(const State& state, const Incident& incident) {
@@ -67,7 +77,8 @@ bool has_advice(const State& state, const Incident& incident) {
          (incident.node.empty() && !reported_outage_advice(state, incident.service).empty());
 }
 
-std::string cause_text(const Diagnosis& found) {
+std::string cause_text(const Diagnosis& found, AdviceIs advice) {
+  const char* label = advice == AdviceIs::Task ? "To do: " : "Advice for later: ";
   const std::string& quoted = found.may_be_quoted() ? found.line : found.probe_error;
   const bool is_withheld = !found.may_be_quoted() && !found.line.empty() && found.advice.empty();
   // A probe's error seldom adds to a known error from the log.
@@ -76,7 +87,7 @@ std::string cause_text(const Diagnosis& found) {
       cause_sentence(found),
       found.holder,
       found.changes.empty() ? "" : as_sentence("Since its last good start, " + found.changes),
-      found.advice.empty() ? "" : as_sentence("To do: " + found.advice),
+      found.advice.empty() ? "" : as_sentence(label + found.advice),
       is_withheld ? "The incident has the error." : "",
       quotes ? quotation_of(quoted) : ""};
   std::erase(sentences, "");
