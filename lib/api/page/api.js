@@ -3,6 +3,7 @@
 
 const TOKEN_KEY = 'fettle.token';
 const READ_MS = 7000;
+const PING_MS = 5000;
 const WRITE_MS = 30000;
 const STREAM_SILENCE_MS = 35000; // the member sends a heartbeat every 15 s
 const STREAM_LINE_MAX = 1 << 20;
@@ -28,6 +29,9 @@ export async function read(path, stale = false) {
   const query = stale ? `${path.includes('?') ? '&' : '?'}consistency=stale&view=own` : '';
   return (await ask(path + query, { signal: AbortSignal.timeout(READ_MS) })).json();
 }
+
+/** Throws unless the member responds at all. It costs the member nothing, unlike a read. */
+export const ping = () => fetch('healthz', { signal: AbortSignal.timeout(PING_MS), redirect: 'error' });
 
 export async function write(path, body, key) {
   const answer = await ask(path, {

@@ -1,12 +1,13 @@
 // Keeps `state` current. Happy path: an event → one refresh after a pause, however many events
 // came. Failures: no leader (stale reads), no member (the old data stays, and is marked), no stream
 // (polling), 401 (everything stops until a token is given).
-import { listen, read, token } from './api.js';
+import { listen, ping, read, token } from './api.js';
 import { detailPaths, nodesOf, pauseMs } from './model.js';
 
 const POLL_MS = 10000; // looks and votes change without an event
 const GATHER_MS = 200; // a verdict and its isolation come as several events, and share one read
 const RETRY_MS = 2000;
+const PING_EVERY_MS = 2000; // a frozen member leaves the stream open
 const HIDDEN_POLL_MS = 60000;
 const BUDGET_MS = 30000;
 const RECONNECT_MAX_MS = 10000;
@@ -20,6 +21,7 @@ export class Live {
   #timer;
   #stream;
   #reconnect;
+  #pings = setInterval(() => this.#ping(), PING_EVERY_MS);
   #busy = false;
   #wanted = false;
   #stopped = false;
@@ -36,6 +38,7 @@ export class Live {
   stop() {
     this.#stopped = true;
     clearTimeout(this.#timer);
+    clearInterval(this.#pings);
     this.#hangUp();
   }
 
@@ -69,6 +72,16 @@ export class Live {
     if (this.#stopped) return;
     Object.assign(this.state, changes);
     this.#changed();
+  }
+
+  /** The next read that succeeds clears the failure. */
+  async #ping() {
+    if (document.hidden || this.state.failure || !this.state.fleet) return;
+    const askedAt = Date.now();
+    const failure = await ping().then(() => null, (error) => error);
+    if (!failure || this.state.readAt > askedAt) return;
+    this.#set({ failure });
+    this.refresh();
   }
 
   #schedule() {

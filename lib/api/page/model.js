@@ -156,11 +156,10 @@ export function detailPaths(fleet, { view, id, query }) {
   return id && ['incidents', 'runs'].includes(view) ? [`${view}/${id}`] : [];
 }
 
-/** What is known of the cause of the open incidents. Empty: there is none. */
-export function leadingCause(fleet) {
-  const open = openIncidents(fleet);
-  const first = open.find((one) => one.cause) ?? open.find((one) => one.node && one.verdict === 'down');
-  return first ? `${first.node || first.service}: ${first.reason}. ${first.cause ?? ''}`.trim() : '';
+/** The summary of the service that is worst off; undefined if all are healthy. */
+export function worstSummary({ services }) {
+  const rank = ({ condition }) => Object.keys(CONDITION_TONES).indexOf(condition);
+  return services.map((one) => one.summary).filter((one) => one && rank(one) > 0).sort((a, b) => rank(b) - rank(a))[0];
 }
 
 /** The fleet in one sentence, a lost host first: [tone, text]. */

@@ -21,7 +21,7 @@ function toast(text) {
 const guardLine = ({ operator, reason }) =>
   h('p.ink.bad', `This will ${operator}: ${reason}.`);
 
-function confirmOrder({ verb, question, effect, path, body, isAsShown, guardsAt }, done) {
+function confirmOrder({ verb, question, effect, taken, path, body, isAsShown, guardsAt }, done) {
   const dialog = document.getElementById('dialog');
   const form = h('form', { key: newKey(), onsubmit: send });
   let key = newKey();
@@ -47,7 +47,8 @@ function confirmOrder({ verb, question, effect, path, body, isAsShown, guardsAt 
       if (!inDoubt && isAsShown && !(await isAsShown())) {
         throw Object.assign(new Error('This has changed. Go back and check it again.'), { status: 409 });
       }
-      toast((await write(path, { ...body, reason: event.target.elements.reason.value }, key)).message);
+      const { message } = await write(path, { ...body, reason: event.target.elements.reason.value }, key);
+      toast(taken ?? message);
       if (isShown()) dialog.close();
     } catch (error) {
       // A 503 says nothing about an earlier try.
@@ -102,20 +103,24 @@ export function nodeOrders(app, node) {
   if (!mayAct(app)) return null;
   if (node.stop) {
     return h('div.foot', button(app, { verb: 'Start', question: `Start ${name}?`, path: 'start',
-      body: { name }, effect: 'It gets requests again once it is healthy.' }));
+      taken: `${name} is starting.`, body: { name }, effect: 'It gets requests again once it is healthy.' }));
   }
   const path = `nodes/${encodeURIComponent(name)}`;
-  const isLast = app.fleet.services.some((one) => one.total === 1 && one.nodes[0]?.name === name);
+  const service = app.fleet.services.find((one) => one.nodes.some((peer) => peer.name === name));
+  const isLast = service?.total === 1;
+  // Only `fettle drain --force` takes out the last of several nodes.
+  const isNeeded = !isLast && service?.serving === 1 && node.verdict !== 'down';
   return h('div.foot',
     (runsAs(node) || node.parts) && button(app, { verb: 'Restart', question: `Restart ${name}?`,
       path: 'restart', body: { names: [name], cut_requests: !steered }, guardsAt: `${path}/why`,
+      taken: `Fettle restarts ${name}${steered ? ' once its running requests have ended' : ''}.`,
       effect: steered ? 'Its running requests may finish first.' : 'Its running requests are cut.' }),
     steered && (admin === 'in_service'
-      ? button(app, { verb: 'Drain', question: `Drain ${name}?`,
+      ? !isNeeded && button(app, { verb: 'Drain', question: `Drain ${name}?`, taken: `${name} is leaving traffic.`,
         path: `${path}/${isLast ? 'maintain' : 'isolate'}`, body: isLast ? { until_restored: true } : {},
         effect: `${isLast ? 'No other node serves. ' : ''}It gets no new requests until you restore it.` })
       : button(app, { verb: 'Restore', question: `Restore ${name}?`, path: `${path}/restore`,
-        effect: 'It gets requests again.' })));
+        taken: `${name} is returning to traffic.`, effect: 'It gets requests again.' })));
 }
 
 export function requestOrders(app, { id, result }) {

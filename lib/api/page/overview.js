@@ -3,8 +3,8 @@ import { h } from './dom.js';
 import { summaryLines } from './engine.js';
 import { blocks, incidentBadge, incidentFacts, timeline } from './history.js';
 import {
-  NODE_STATES, headline, impact, isSingleHost, leadIncident, leadingCause, observing, onlyEngine,
-  listedIncidents, openIncidents, rowsOf, stateOf, toneOf,
+  NODE_STATES, headline, impact, isSingleHost, leadIncident, observing, onlyEngine,
+  listedIncidents, openIncidents, rowsOf, stateOf, toneOf, worstSummary,
 } from './model.js';
 import { nodeTable, stateWords } from './nodes.js';
 import { incidentOrders, runOrders } from './orders.js';
@@ -26,18 +26,18 @@ function summary(app) {
   const { fleet, nodes, fresh } = app;
   const [tone, text] = headline(fleet, nodes);
   const engine = onlyEngine(fleet);
-  const cause = !engine && leadingCause(fleet);
+  const told = engine?.summary ?? worstSummary(fleet);
   const source = fresh.own ? `As ${fleet.member} sees it` : 'Last known';
   const { members } = fleet.cluster;
-  const serving = fleet.services.reduce((sum, one) => sum + one.serving, 0);
+  const serving = fleet.services.reduce((sum, one) => sum + (one.summary?.condition === 'down' ? 0 : one.serving), 0);
   const up = members.filter((one) => toneOf(memberState(one)) !== 'bad').length;
   const figure = (view, name, n, of) => h('a', { href: `#/${view}` },
     h('b', number(n), of !== undefined && muted(` / ${number(of)}`)), ' ', h('small', name));
   return h('div.summary',
     h('div',
       h('h1', mark(fresh.warning ? 'idle' : tone), fresh.warning ? `${source}: ${text}` : text),
-      cause && h('p.text', prose(cause)),
-      engine && summaryLines(engine.summary),
+      told && !engine && h('p.text', h('b', `${told.headline}.`)),
+      told && summaryLines(told),
       h('p.muted', [!engine && impact(nodes), rescueLine(app)].filter(Boolean).join(' '))),
     h('div.figures', !engine && figure('nodes', 'Nodes serving', serving, nodes.length),
       figure('incidents', 'Open incidents', fleet.open_faults),

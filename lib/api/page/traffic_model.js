@@ -140,7 +140,7 @@ const REASONS = {
   fatal: 'twice a node failed while reading it',
   refused: 'the same request has ended two nodes',
   attempts: 'three attempts failed',
-  no_server: 'no node could take it in time',
+  no_server: 'no node could take it',
   unserved: 'the client got nothing, and gave up',
   ended: 'an operator ended it',
   client_left: 'the client left during the rescue',

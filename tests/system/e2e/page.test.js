@@ -102,6 +102,10 @@ async function theTimelineGrows({ page, group, chat }) {
 
 async function saysWhenItIsStale({ page, group, scene }) {
   await go(page, '#/');
+  scene.processes.signal('m1', 'SIGSTOP'); // its event stream stays open
+  await shows(page, '[role=alert]', /This page is stale.*m1 does not respond/);
+  scene.processes.signal('m1', 'SIGCONT');
+  await shows(page, '#freshness', 'Live');
   for (const name of ['m2', 'm3']) await scene.processes.kill(name).exit;
   await page.reload(); // sooner than the next poll
   await shows(page, '[role=alert]', 'm1 has had no leader');

@@ -123,6 +123,7 @@ async function liveByHand(t) {
     await turn();
     return rig.reads;
   };
+  t.mock.method(globalThis, 'setInterval', () => 0); // its pings would keep this process alive
   new Live(() => ({ view: 'members' }), () => {}).wake();
   return rig;
 }

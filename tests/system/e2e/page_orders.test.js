@@ -67,6 +67,14 @@ story('an operator ends a request, and drains, restores and restarts a node', as
   await eventually(async () => assert.equal((await node()).admin, 'in_service'));
   const [old] = user.processes(ENGINE);
   await press('Restart');
+  await page.locator('#toast').getByText(`Fettle restarts ${name} once`).waitFor();
   await eventually(() => assert.deepEqual(user.processes(ENGINE).map((pid) => pid === old), [false]));
+  await user.isWhole(user.chat('hello'));
+
+  await eventually(() => user.fettle(0, ['stop']));
+  await page.getByRole('button', { name: 'Start', exact: true }).waitFor();
+  assert.equal(await page.getByRole('button', { name: /Restore|Drain|Restart/ }).count(), 0);
+  await press('Start');
+  await eventually(async () => assert.equal((await node()).admin, 'in_service'));
   await user.isWhole(user.chat('hello'));
 });
