@@ -235,7 +235,9 @@ TEST(RestartPolicy, WithoutARequestACanaryThatWaitsHasTwoMinutes) {
   EXPECT_EQ(site.next().in_full(), "Fettle restarts it at " + site.next().in_full().substr(22, 8) +
                                        " UTC, unless it makes progress.");
   EXPECT_EQ(site.until_restart(), minutes(2));
-  EXPECT_EQ(site.performed.back().input.at("kill_after"), Option(Duration(seconds(1))));
+  const bool is_prompt = site.engine.state().level >= kGateAssessment;
+  EXPECT_EQ(site.performed.back().input.at("kill_after"),
+            Option(Duration(seconds(is_prompt ? 1 : 5))));
 }
 
 TEST(RestartPolicy, AConfirmedHangIsKilledAfterASecond) {
