@@ -27,7 +27,7 @@
 #include "cli/up/shared_state.h"
 #include "cli/up/user_unit.h"
 #include "core/detect/memory_kills.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "io/host/engine_link.h"
 #include "io/host/memory_counts.h"
 #include "io/host/proc_files.h"

@@ -2,7 +2,7 @@
 
 #include "cli/up/shared_state.h"
 #include "core/model/unit_name.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "io/host/start_reader.h"
 
 namespace fettle::cli::up {

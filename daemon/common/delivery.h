@@ -7,7 +7,7 @@
 #include "alerts/receiver.h"
 #include "api/views/views.h"
 #include "core/paging/alert_title.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "io/loop/loop.h"
 #include "spec/advised_commands.h"
 

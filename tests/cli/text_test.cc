@@ -15,7 +15,7 @@
 #include "cli/client/timeline.h"
 #include "cli/commands/selinux.h"
 #include "core/model/container_name.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "tests/actions/programs.h"
 #include "tests/api/example_state.h"
 

@@ -14,9 +14,9 @@
 #include "core/health/votes.h"
 #include "core/paging/page_needs.h"
 #include "core/repair/limits.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/weigh.h"
-#include "core/situation/next_act.h"
 
 namespace fettle::core {
 

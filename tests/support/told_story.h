@@ -7,7 +7,7 @@
 #include <stdexcept>
 
 #include "core/paging/outbox.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/traffic.h"
 #include "tests/support/engine_story.h"
 

@@ -4,9 +4,9 @@
 
 #include "base/text.h"
 #include "core/repair/director_watches.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/next/without_leader.h"
-#include "core/situation/next_act.h"
 
 namespace fettle::daemon {
 

@@ -5,8 +5,8 @@
 #include "api/request_text.h"
 #include "api/routes/reads.h"
 #include "api/views/views.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/next/without_leader.h"
-#include "core/situation/next_act.h"
 #include "core/state/time_words.h"
 
 namespace fettle::api {

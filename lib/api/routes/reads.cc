@@ -23,7 +23,7 @@
 #include "api/views/views.h"
 #include "core/driver/lessons.h"
 #include "core/health/users_text.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 
 namespace fettle::api {
 

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 
 namespace fettle::api {
 

@@ -19,7 +19,7 @@
 #include "core/health/director_hosts.h"
 #include "core/health/outage_reports.h"
 #include "core/health/troubles.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/runs.h"
 #include "core/repair/stops/operator_stop.h"
 #include "spec/advised_commands.h"

@@ -9,8 +9,8 @@
 #include "core/health/host_reports.h"
 #include "core/health/part_reports.h"
 #include "core/model/unit_name.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/stops/may_stop.h"
-#include "core/situation/next_act.h"
 #include "core/state/hold.h"
 #include "spec/advised_commands.h"
 

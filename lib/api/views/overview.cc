@@ -11,7 +11,7 @@
 #include "core/health/assignment.h"
 #include "core/health/director_hosts.h"
 #include "core/health/verdicts.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 
 namespace fettle::api {
 

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "core/situation/narrator.h"
+#include "core/paging/situation/narrator.h"
 #include "spec/advised_commands.h"
 
 namespace fettle::api {

@@ -1,5 +1,5 @@
-// The `summary` of docs/reference/api.md: a situation (core/situation/) as JSON. `status`, `why`,
-// `doctor`, `up` and the web UI begin with it. Pure.
+// The `summary` of docs/reference/api.md: a situation (core/paging/situation/) as JSON. `status`,
+// `why`, `doctor`, `up` and the web UI begin with it. Pure.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>

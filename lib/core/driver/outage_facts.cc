@@ -8,7 +8,7 @@
 #include "core/act/confidences.h"
 #include "core/detect/activity/explain_waits.h"
 #include "core/model/error_text.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 
 namespace fettle::core {
 namespace {

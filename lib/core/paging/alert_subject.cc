@@ -7,8 +7,8 @@
 
 #include "core/health/host_reports.h"
 #include "core/health/incidents.h"
+#include "core/paging/situation/situation.h"
 #include "core/repair/menders.h"
-#include "core/situation/situation.h"
 
 namespace fettle::core {
 namespace {

@@ -6,10 +6,10 @@
 #include "core/health/incidents.h"
 #include "core/health/outage_reports.h"
 #include "core/health/outages.h"
+#include "core/paging/situation/cause_text.h"
+#include "core/paging/situation/situation.h"
 #include "core/repair/menders.h"
-#include "core/situation/cause_text.h"
-#include "core/situation/next_act.h"
-#include "core/situation/situation.h"
+#include "core/repair/next/next_act.h"
 #include "core/state/hold.h"
 #include "core/state/in_place.h"
 

@@ -7,8 +7,8 @@
 #include "core/health/incidents.h"
 #include "core/health/serving.h"
 #include "core/paging/alert_task.h"
+#include "core/paging/situation/narrator.h"
 #include "core/paging/user_text.h"
-#include "core/situation/narrator.h"
 #include "core/state/report_codec.h"
 
 namespace fettle::core {

@@ -5,9 +5,9 @@
 #include "core/health/symptom.h"
 #include "core/paging/alert_text.h"
 #include "core/paging/outbox.h"
+#include "core/paging/situation/cause_text.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
-#include "core/situation/cause_text.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {

@@ -4,7 +4,7 @@
 
 #include "core/health/quiet.h"
 #include "core/paging/outbox.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 
 namespace fettle::core {
 namespace {

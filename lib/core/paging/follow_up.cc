@@ -15,7 +15,7 @@
 #include "core/paging/page_severity.h"
 #include "core/paging/pages.h"
 #include "core/repair/menders.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {

@@ -9,12 +9,12 @@
 #include "core/paging/alert_subject.h"
 #include "core/paging/alert_text.h"
 #include "core/paging/node_text.h"
+#include "core/paging/situation/cause_text.h"
+#include "core/paging/situation/narrator.h"
 #include "core/paging/user_text.h"
 #include "core/repair/menders.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/slow_restart.h"
-#include "core/situation/cause_text.h"
-#include "core/situation/narrator.h"
-#include "core/situation/next_act.h"
 
 namespace fettle::core {
 namespace incident_summary {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "core/paging/alert_text.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "core/state/state.h"
 
 namespace fettle::core {

@@ -14,7 +14,7 @@
 #include "core/paging/planned_grace.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/menders.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/restarts.h"
 

@@ -20,7 +20,7 @@
 #include "core/health/votes.h"
 #include "core/paging/alert_title.h"
 #include "core/paging/bridged.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "core/paging/follow_up.h"
 #include "core/paging/outbox.h"
 #include "core/paging/page_needs.h"

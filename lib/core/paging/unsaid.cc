@@ -8,7 +8,7 @@
 #include "core/health/serving.h"
 #include "core/health/troubles.h"
 #include "core/paging/bridged.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "core/paging/page_needs.h"
 #include "core/paging/run_notices.h"
 #include "core/repair/limits.h"

@@ -5,7 +5,7 @@
 #include "core/health/panic.h"
 #include "core/health/starts.h"
 #include "core/health/verdicts.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/refusals.h"
 #include "core/repair/run_history.h"

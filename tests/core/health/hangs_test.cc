@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "core/health/hang_limit.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "tests/support/waiting_fleet.h"
 
 namespace fettle::core::hangs_test {

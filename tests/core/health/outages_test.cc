@@ -6,7 +6,7 @@
 #include "core/health/outage_reports.h"
 #include "core/model/error_text.h"
 #include "core/model/host_probes.h"
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"
 

@@ -6,8 +6,8 @@
 
 #include "core/driver/level_policy.h"
 #include "core/repair/next/gateway_watches.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/own_playbooks.h"
-#include "core/situation/next_act.h"
 #include "tests/support/stop_story.h"
 
 namespace fettle::core::operator_stop_test {

@@ -5,9 +5,9 @@
 #include "core/health/agreement.h"
 #include "core/health/hangs.h"
 #include "core/health/outages.h"
+#include "core/repair/next/next_act.h"
 #include "core/repair/next/runner_repair.h"
 #include "core/repair/stops/operator_stop.h"
-#include "core/situation/next_act.h"
 #include "core/state/in_place.h"
 #include "core/state/run_facts.h"
 

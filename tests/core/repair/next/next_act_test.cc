@@ -1,6 +1,6 @@
 // No dead end: how often a node is restarted, what counts as a hang, and that every fault has a
 // next act or an alert. They run against planted defects too (tests/sim/mutants).
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 
 #include <gtest/gtest.h>
 

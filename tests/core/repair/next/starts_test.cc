@@ -5,7 +5,7 @@
 #include "core/detect/activity/start_activity.h"
 #include "core/health/hang_limit.h"
 #include "core/repair/next/gateway_watches.h"
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "tests/support/dead_ends.h"
 #include "tests/support/told_story.h"
 #include "tests/support/unit_story.h"

@@ -1,4 +1,4 @@
-#include "core/situation/cause_text.h"
+#include "core/paging/situation/cause_text.h"
 
 #include <cctype>
 

@@ -1,4 +1,4 @@
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 
 #include <algorithm>
 #include <utility>

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "core/situation/situation.h"
+#include "core/paging/situation/situation.h"
 
 namespace fettle::core {
 

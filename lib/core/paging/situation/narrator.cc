@@ -1,4 +1,4 @@
-#include "core/situation/narrator.h"
+#include "core/paging/situation/narrator.h"
 
 #include <algorithm>
 #include <format>
@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "core/health/serving.h"
 #include "core/paging/alert_text.h"
+#include "core/paging/situation/cause_text.h"
 #include "core/paging/user_text.h"
-#include "core/situation/cause_text.h"
 
 namespace fettle::core {
 namespace narrating {
@@ -59,7 +59,7 @@ ConditionWords words_of(Condition condition) {
     case C::MayBeUnreachable:  return {Unknown, "may be unreachable"};
     case C::Unproven:          return {Impaired, "has not shown yet that it serves again"};
     case C::FailsSome:         return {Impaired, "fails some requests"};
-    case C::OnlyIsolated:      return {Impaired, "is degraded: its only healthy nodes are isolated"};
+    case C::OnlyIsolated:      return {Impaired, "is degraded: its healthy nodes are isolated"};
   }
   // clang-format on
   std::unreachable();

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "core/situation/next_act.h"
+#include "core/repair/next/next_act.h"
 #include "core/state/state.h"
 
 namespace fettle::core {

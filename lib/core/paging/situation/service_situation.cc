@@ -5,12 +5,12 @@
 #include "core/health/serving.h"
 #include "core/health/standing.h"
 #include "core/paging/alert_text.h"
+#include "core/paging/situation/narrator.h"
+#include "core/paging/situation/situation.h"
 #include "core/repair/next/gateway_watches.h"
 #include "core/repair/next/restart_policy.h"
 #include "core/repair/slow_restart.h"
 #include "core/repair/unwatched_units.h"
-#include "core/situation/narrator.h"
-#include "core/situation/situation.h"
 #include "core/state/time_words.h"
 
 namespace fettle::core {
