@@ -144,9 +144,10 @@ class Trial {
         shared_.run = response->at("run").get<std::uint64_t>();
         return;
       }
-      const std::optional<std::string> held = passing_objection();
+      const bool is_refused = response.error().code == Code::Conflict;
+      const std::optional<std::string> held = is_refused ? passing_objection() : std::nullopt;
       const std::string why = held.value_or(response.error().what);
-      const bool may_pass = response.error().code != Code::Conflict || held;
+      const bool may_pass = !is_refused || held;
       if (!may_pass || io::Loop::now() >= until) return shared_.reject(why);
       show("Waiting, because " + why + ".");
     }

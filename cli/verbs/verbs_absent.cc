@@ -31,12 +31,14 @@ std::string about_users_of_up() {
   return lines.empty() ? "" : "No Fettle of the system or of root runs.\n" + joined(lines, "\n");
 }
 
-Absence absence_at(const std::string& socket) {
+/// `wants_history`: the advice on the history is left out, since it would name this very command.
+Absence absence_at(const std::string& socket, bool wants_history) {
   std::vector<up::Paths> own = up::paths_of_all_names();
   if (up::is_private(up::paths_of_user().folder)) own.push_back(up::paths_of_user());
   if (const auto paths = std::ranges::find(own, socket, &up::Paths::socket); paths != own.end()) {
-    return {describe(up::read_last_run(*paths), io::Loop::wall_now()),
-            paths->name.empty() ? "" : paths->data()};
+    up::LastRun run = up::read_last_run(*paths);
+    if (wants_history) run.has_history = false;
+    return {describe(run, io::Loop::wall_now()), paths->name.empty() ? "" : paths->data()};
   }
   const auto system = system_configuration();
   if (system && system->listen_socket == socket)
@@ -60,11 +62,10 @@ void explain_absent_fettled(const CLI::App& app, Chosen& chosen) {
   chosen.common.when_absent = [has_shown, wants_history = shows_history(app, chosen)](
                                   const std::string& socket, const std::string& target,
                                   const Error& error) -> Result<io::HttpAnswer> {
-    const Absence absence = absence_at(socket);
+    const Absence absence = absence_at(socket, wants_history);
     if (absence.text.empty()) return std::unexpected(error);
     if (!wants_history || absence.data_dir.empty()) return fail(error.code, absence.text);
-    // The advice on the history would name this very command.
-    const std::string text = absence.text.substr(0, absence.text.find("\nIts history"));
+    const std::string& text = absence.text;
     auto read = read_history(absence.data_dir, target);
     if (!read) return fail(error.code, text + "\n" + read.error().what);
     if (!std::exchange(*has_shown, true)) {

@@ -23,9 +23,25 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
   return same.append(body);
 }
 
+/// The servers crashed in the same second, when the request had been at all of them for longer. Its
+/// attempts begin seconds apart, so the cause is something that they share, such as a GPU.
+bool have_common_cause(const Faults& faults, Time arrived) {
+  constexpr Duration kTogether = std::chrono::seconds(1);
+  Time first = core::kNever;
+  Time last;
+  for (const auto& fault : faults) {
+    if (fault->is != Fault::Is::Death) continue;
+    first = std::min(first, fault->crashed_at);
+    last = std::max(last, fault->crashed_at);
+  }
+  return first - arrived >= kTogether && last - first < kTogether;
+}
+
 }  // namespace
 
-bool Blame::is_fatal() const { return deaths_in(faults_) >= kDeathsMax; }
+bool Blame::is_fatal() const {
+  return deaths_in(faults_) >= kDeathsMax && !have_common_cause(faults_, clues_.arrived);
+}
 
 bool Blame::is_banned() const {
   return is_fatal() && !stream_.has_tokens() && std::ranges::count(faults_, clues_.shared) == 0;
@@ -74,6 +90,7 @@ void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {
   }
   if (part == Replay::Part::OneOfSeveral) clues_.shared = fault;
   if (deaths_in(faults_) == 0) clues_.lead = fault->onset - attempt.began;
+  clues_.arrived = std::max(clues_.arrived, attempt.began);
   if (attempt.fault) std::erase(faults_, attempt.fault);
   attempt.fault = std::move(fault);
   if (std::ranges::count(faults_, attempt.fault) == 0) faults_.push_back(attempt.fault);

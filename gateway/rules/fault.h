@@ -22,8 +22,9 @@ struct Fault {
   };
   std::string server;
   Is is = Is::Stall;
-  Time found;  // a request that came later did not cause it
-  Time onset;  // the crash, or the last sign of work before a hang
+  Time found;         // a request that came later did not cause it
+  Time onset;         // the crash, or the last sign of work before a hang
+  Time crashed_at{};  // zero: it lives, or its hang was proven first
 };
 
 using Faults = std::vector<std::shared_ptr<const Fault>>;

@@ -105,6 +105,7 @@ std::shared_ptr<const Fault> Server::died() {
   if (!fault_)
     fault_ = std::make_shared<Fault>(Fault{.server = config.name, .onset = outside_.now()});
   if (!is_stalled_) fault_->found = outside_.now();
+  if (fault_->is != Fault::Is::Death && !hung_at_) fault_->crashed_at = outside_.now();
   fault_->is = Fault::Is::Death;
   is_loaded_ = has_served_ = false;
   cache = std::make_shared<Cache>();

@@ -22,6 +22,7 @@ class Suspects {
   /// See replay.h.
   struct Clues {
     Duration lead{0};                     // at its first death
+    Time arrived;                         // at the server of its newest fault
     std::shared_ptr<const Fault> shared;  // a later one, for which others are as likely to blame
   };
 

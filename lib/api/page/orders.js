@@ -109,7 +109,8 @@ export function nodeOrders(app, node) {
   const service = app.fleet.services.find((one) => one.nodes.some((peer) => peer.name === name));
   const isLast = service?.total === 1;
   // Only `fettle drain --force` takes out the last of several nodes.
-  const isNeeded = !isLast && service?.serving === 1 && node.verdict !== 'down';
+  const isRelief = (peer) => peer.name !== name && peer.verdict === 'healthy' && peer.admin === 'in_service';
+  const isNeeded = !isLast && service?.serving === 1 && node.verdict !== 'down' && !service.nodes.some(isRelief);
   return h('div.foot',
     (runsAs(node) || node.parts) && button(app, { verb: 'Restart', question: `Restart ${name}?`,
       path: 'restart', body: { names: [name], cut_requests: !steered }, guardsAt: `${path}/why`,

@@ -122,12 +122,12 @@ void count_fall(const State& state, Incident& incident, const NodeState& node, V
 }
 
 /// For how long work has waited at a node that hangs or stalls. Only an observer that suspects the
-/// node counts, since the others report no end of a wait.
+/// node or sees it without progress counts, since the others report no end of a wait.
 Duration hangs_for(const State& state, const NodeState& node) {
   Duration longest{0};
   if (node.cause != Outcome::NoProgress && node.cause != Outcome::Timeout) return longest;
   const auto suspects = [](const ClassOpinion& said) {
-    return is_bad(said.grade) || said.findings.activity.state == ProgressState::Stalled;
+    return is_bad(said.grade) || said.late || said.findings.activity.is > Activity::Progress;
   };
   for (const auto& [observer, held] : node.opinions) {
     if (held.waited > Duration{0} && std::ranges::any_of(held.classes, suspects))

@@ -211,7 +211,7 @@ std::string waiting_advice(const State& state, const AlertSubject& subject, Advi
   if (subject.outages.empty()) return "";
   const Incident& outage = *subject.outages.front();
   const bool is_said = !subject.nodes.empty() && shows_diagnosis(state, outage) &&
-                       subject.nodes.front()->diagnosis.cause == outage.diagnosis.cause &&
+                       have_same_error(*subject.nodes.front(), outage) &&
                        !cause_text(state, *subject.nodes.front()).empty();
   return is_said ? "" : cause_text(state, outage, advice);
 }

@@ -3,6 +3,8 @@
 
 #include <gtest/gtest.h>
 
+#include <ranges>
+
 #include "core/health/slo.h"
 #include "core/model/spec/gateway_watch.h"
 #include "core/repair/drift.h"
@@ -73,6 +75,22 @@ TEST_F(Ledger, EachFaultKeepsItsOwnTimesAndRequests) {
   const Incident& incident = state().incidents.at(rows()[0].incident);
   EXPECT_EQ(std::pair(incident.lost.all(), incident.saved.all()), std::pair(1UL, 1UL));
   EXPECT_EQ(sum().longest_wait_ms, 3100U);
+}
+
+TEST_F(Ledger, AHangBeginsWithTheWaitOfAnObserverWhoseProbeIsOnlyLate) {
+  const std::vector<std::string> observers = state().nodes.at("a").observers;
+  const std::string& first = observers.front();
+  Opinion opinion{.node = "a",
+                  .watch_revision = watch_revision_of(state(), "a", first),
+                  .sequence = ++story.sequence,
+                  .classes = state().nodes.at("a").opinions.at(first).classes,
+                  .waited = seconds(40)};
+  opinion.classes.front().late = true;
+  story.tell(command::ReportOpinions{first, "i-" + first, {opinion}});
+  for (const std::string& other : observers | std::views::drop(1))
+    story.says(other, "a", Verdict::Down, Outcome::Timeout);
+  ASSERT_EQ(rows().size(), 1U);
+  EXPECT_EQ(state().wall.ms - rows()[0].began.ms, 40'000);
 }
 
 TEST_F(Ledger, HarmWaitsForItsFaultButNotForALaterOne) {

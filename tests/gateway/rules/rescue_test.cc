@@ -189,6 +189,22 @@ TEST(GatewayRescue, AFatalRequestEndsTwoServersAndIsThenRefusedForAWhile) {
   EXPECT_EQ(gateway.ask(chat("fatal", false)).status, 0);
 }
 
+TEST(GatewayRescue, TwoServersThatCrashTogetherMakeNoRequestFatal) {
+  for (const bool together : {true, false}) {
+    Rig gateway;
+    const Client& client = gateway.ask_at("a", chat("harmless"));
+    gateway.order(Suspicions{.service = "s", .stalled = {"a"}});
+    gateway.pass(seconds(5));
+    ASSERT_EQ(gateway.calls.size(), 2U);
+    const std::string peer = gateway.calls.back().server;
+    gateway.kill("a");
+    gateway.pass(seconds(together ? 0 : 2));
+    gateway.kill(peer);
+    gateway.pass(kCheckGap);
+    EXPECT_EQ(client.status, together ? 0 : 422);
+  }
+}
+
 TEST(GatewayRescue, ARequestThatMovedBesideAFatalOneIsNotRefusedAfterwards) {
   Rig gateway;
   const Client& harmless = gateway.ask_at("a", chat("harmless", false));

@@ -318,7 +318,9 @@ void Node::return_by_itself() {
   if (has_job_) return;
   if (fault_ == Fault::DeadEngine || fault_ == Fault::FatalHang) return kill();
   play_.note(name_, "its fault has ended");
+  const double slower = slowdown();
   fault_ = Fault::None;
+  if (slower > slowdown()) speed_up_round(slower / slowdown());
   sound_from_ = play_.clock.now() + kFaultShowsFor;
   resume_web_server();
   begin_round();

@@ -239,6 +239,7 @@ class Node {
   void begin_job(Job& job);
   void discount_cached(const Job& job);
   void compile_if_due();
+  void speed_up_round(double times);
   void arm_round();
   void end_round();
   void advance(Job& job);

@@ -293,6 +293,15 @@ void Node::discount_cached(const Job& job) {
   if (fate.attempts <= fate.tries) play_.tally.computed -= scenario_.cost(job.found, 0);
 }
 
+/// The rest of a step that is under way.
+void Node::speed_up_round(double times) {
+  if (!in_round_) return;
+  const Instant now = play_.clock.now();
+  began_ = now - std::chrono::duration_cast<Instant>((now - began_) / times);
+  step_ = std::chrono::duration_cast<Instant>(step_ / times);
+  arm_round();
+}
+
 void Node::arm_round() {
   play_.clock.at(began_ + step_ * steps_, [this, round = ++round_] {
     if (round == round_) end_round();

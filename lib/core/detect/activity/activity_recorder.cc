@@ -221,7 +221,9 @@ void ActivityRecorder::log_usage(const ProcessSample& sample, const ProcessSampl
        .gpu_works = !usage.gpu_rests(),
        .loads = usage.has_new_sign() || sample.waits_for_disk ||
                 sample.disk_reads != before.disk_reads || sample.loaded_bytes > 0,
-       .runnable = sample.runnable});
+       .runnable = sample.runnable,
+       .is_awaited = !record_->balancer.open.requests().empty() ||
+                     !record_->elsewhere.waiting_parts().empty()});
 }
 
 void ActivityRecorder::follow_host(const ProcessSample& sample, const ProcessSample& before) {

@@ -7,7 +7,7 @@
 
 namespace fettle::core {
 
-void CounterRecord::take(const Sample& sample) {
+void CounterRecord::take(const Sample& sample, bool is_awaited_elsewhere) {
   has_changed_ = is_asleep_ = false;
   if (sample.outcome != Outcome::Pass) return;
   is_refuted_ = false;
@@ -15,7 +15,7 @@ void CounterRecord::take(const Sample& sample) {
   has_heartbeat_ = now.heartbeat.has_value();
   has_changed_ = has_heartbeat_ && now.moved_since(newest_);
   if (has_heartbeat_) {
-    take_heartbeat(now, sample);
+    take_heartbeat(now, sample, is_awaited_elsewhere);
   } else {
     still_since_ = kNever;
     moved_after_ = {};
@@ -37,7 +37,8 @@ void CounterRecord::take(const Sample& sample) {
   steps.counters(sample, still_since_);
 }
 
-void CounterRecord::take_heartbeat(const EngineCounters& now, const Sample& sample) {
+void CounterRecord::take_heartbeat(const EngineCounters& now, const Sample& sample,
+                                   bool is_awaited_elsewhere) {
   const Time ended = sample.at + sample.latency;
   if (has_changed_ || !sample.step.silent) responded_before_ = std::exchange(responded_at_, ended);
   if (has_changed_) {
@@ -47,7 +48,7 @@ void CounterRecord::take_heartbeat(const EngineCounters& now, const Sample& samp
     changed_at_ = ended;
     drop_work();
   }
-  const bool users_wait = reading_in<double>(sample.readings, kGiven) > 0.0;
+  const bool users_wait = is_awaited_elsewhere || reading_in<double>(sample.readings, kGiven) > 0.0;
   track_since(still_since_, now.requests() > 0 || users_wait || owes_canary_, sample.at);
   newest_ = now;
   has_shown_ = true;

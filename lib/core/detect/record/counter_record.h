@@ -19,8 +19,8 @@ namespace fettle::core {
 /// A time of zero means never.
 class CounterRecord {
  public:
-  /// A sample of the probe `progress`.
-  void take(const Sample& sample);
+  /// A sample of the probe `progress`. `is_awaited_elsewhere`: by users of another load balancer.
+  void take(const Sample& sample, bool is_awaited_elsewhere = false);
   /// That probe has waited in vain for the counters, as a canary has for its tokens.
   void waited_in_vain(const Sample& sample);
   void canary_timed_out(Time sent) { owes_canary_ = moved_after_ < sent; }
@@ -91,7 +91,7 @@ class CounterRecord {
     Time still_since = kNever;  // with work
   };
 
-  void take_heartbeat(const EngineCounters& now, const Sample& sample);
+  void take_heartbeat(const EngineCounters& now, const Sample& sample, bool is_awaited_elsewhere);
   void take_ranks(const Sample& sample);
 
   EngineCounters newest_;

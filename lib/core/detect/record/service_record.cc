@@ -80,7 +80,10 @@ void ServiceRecord::take_canary(WorkRecord& node, const Sample& canary) {
   if (passed) {
     node.probes.canary_passed_at = at;
     // Its latency leaves out the requests that check its result.
-    node.balancer.open.served(canary.at, std::max(at, node.balancer.polled_at));
+    // One that takes longer has waited behind other work, which it does not explain.
+    constexpr Duration kOwnWorkMax = std::chrono::seconds(10);
+    const Time until = std::min(std::max(at, node.balancer.polled_at), canary.at + kOwnWorkMax);
+    node.balancer.open.served(canary.at, until);
     takes_posts_ = true;
     if (node.balancer.gets_traffic) ledger_.add(Entry::CanaryPassed, at);
   } else if (fails && !is_slowness(outcome) && outcome != Outcome::Full) {

@@ -25,6 +25,7 @@ struct UsageSecond {
   bool gpu_works = false;
   bool loads = false;  // they read or await a disk, download, compile, or take up memory
   bool runnable = false;
+  bool is_awaited = false;  // a user's request is open there, at some load balancer
 };
 
 class UsageLog {

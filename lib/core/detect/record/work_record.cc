@@ -30,7 +30,7 @@ void WorkRecord::watch(const Watch& watch) {
 void WorkRecord::probed(const Question& question, const Sample& sample, Outcome seen) {
   elsewhere.follow(sample.at + sample.latency);
   if (!is_canary(question)) conditions.take(question, sample, parts.signs());
-  if (is_progress(question)) return counters.take(sample);
+  if (is_progress(question)) return counters.take(sample, elsewhere.waiting() > 0);
   if (question.from == From::Each) probes.take_health(question, sample, seen);
   if (is_death(seen)) {
     counters.drop_work();

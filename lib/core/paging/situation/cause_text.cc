@@ -71,6 +71,13 @@ std::string cause_text(const State& state, const Incident& incident, AdviceIs ad
                                   : cause_text(incident.diagnosis, advice);
 }
 
+bool have_same_error(const Incident& one, const Incident& other) {
+  const Diagnosis& said = one.diagnosis;
+  // All errors that are not known have the same empty `cause`.
+  return said.cause == other.diagnosis.cause &&
+         (!said.cause.empty() || said.line == other.diagnosis.line);
+}
+
 bool has_advice(const State& state, const Incident& incident) {
   if (cause_text(state, incident).empty()) return false;
   return !diagnosis_of(state, incident).advice.empty() ||

@@ -21,7 +21,9 @@ std::string cause_text(const State& state, const Incident& incident,
                        AdviceIs advice = AdviceIs::Task);
 /// That text is of diagnosis_of(). False: it is empty, or a host's advice on an outage.
 bool shows_diagnosis(const State& state, const Incident& incident);
-/// That text says what to do.
+/// The second incident's diagnosis adds no error to that of the first.
+bool have_same_error(const Incident& one, const Incident& other);
+/// The text of its cause says what to do.
 bool has_advice(const State& state, const Incident& incident);
 
 /// An error that may hold a user's text, to append to the alert. Empty without `quote_logs`.

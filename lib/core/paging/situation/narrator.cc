@@ -178,7 +178,12 @@ Narration narrate(const State& state, const Situation& situation) {
                  .cause = as_statement(situation.symptom),
                  .next = situation.next.text};
   add_sentence(said.cause, situation.cause);
-  for (const Incident* incident : situation.diagnosed) add_diagnosis(state, *incident, said);
+  for (const Incident* incident : situation.diagnosed) {
+    const Incident& first = *situation.diagnosed.front();
+    const bool is_repeated = incident != &first && shows_diagnosis(state, *incident) &&
+                             have_same_error(first, *incident);
+    if (!is_repeated) add_diagnosis(state, *incident, said);
+  }
   add_sentence(said.to_do, situation.next.advice);
   add_sentence(said.to_do, as_statement(situation.task));
   if (said.to_do.empty()) said.to_do = situation.search;

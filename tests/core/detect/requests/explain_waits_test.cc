@@ -164,6 +164,18 @@ TEST(DeadModel, ClientsThatGiveUpShowItTooAndOneResponseRefutesIt) {
   }
 }
 
+TEST(DeadModel, IsNoOverloadedNodeThatRestsOnceItsClientsHaveLeft) {
+  TwoModels node;
+  node.other_is_used = false;
+  const int took = node.until_dead([&](ProcessSample& one, int second) {
+    if (second > 150) return node.running.clear();
+    if (second % 30 == 1) node.running = {node.asks()};
+    one.cpu += seconds(1);
+    node.serves("small");
+  });
+  EXPECT_EQ(took, 0);
+}
+
 TEST(DeadModel, NeedsIdleProcessesThatAreWhollyVisible) {
   const std::map<std::string, Each> healthy{
       {"computes slowly", [](ProcessSample& one, int) { one.cpu += milliseconds(12); }},
