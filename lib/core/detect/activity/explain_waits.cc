@@ -92,8 +92,7 @@ struct Signs {
   std::optional<Time> rests_since;  // of find_rest()
   bool works_clearly = false;       // by more than frequent probes can cost
   bool has_gauges = false;
-  bool is_empty = false;     // they have lately shown no request
-  bool has_emptied = false;  // since the node last served, so they are not from before a long step
+  bool is_empty = false;  // they have lately shown no request
   std::optional<Time> called_at;
 };
 
@@ -108,7 +107,6 @@ Signs signs_of(const WorkRecord& record, Time now) {
           .works_clearly = find_rest(record, kClearWork, now) == kNever,
           .has_gauges = has_gauges,
           .is_empty = has_gauges && now - counters.empty_at() < kEmptyLastsFor,
-          .has_emptied = counters.empty_at() >= record.balancer.open.served_at(),
           .called_at = std::max(processes.called_at, processes.asked_at)};
 }
 
@@ -135,7 +133,7 @@ Explanation explain(const WorkRecord& record, const Signs& signs, const Wait& wa
   if ((signs.has_gauges && !signs.is_empty) || signs.works_clearly ||
       signs.called_at >= wait.since - ProcessSigns::kWaitShowsWithin)
     return {Work};
-  if (signs.is_empty && signs.has_emptied && wait.shows_in_counters) return {None, wait.since};
+  if (signs.is_empty && wait.shows_in_counters) return {None, wait.since};
   if (!signs.rests_since) return {Unknown};
   if (signs.rests_since == kNever) return {Work};
   return {None, std::max(wait.since, *signs.rests_since)};

@@ -70,7 +70,10 @@ WaitingParts find_waiting_parts(const WorkRecord& record, Time now) {
         (!here.has_served && !there.has_served))
       continue;
     found.suspected.insert(part);
-    found.since = std::min(found.since, since);
+    // Another gateway does not know that the part has served here meanwhile.
+    const auto& streaks = record.balancer.open.streaks();
+    const Time served = streaks.contains(part) ? streaks.at(part).served_began : Time{};
+    found.since = std::min(found.since, std::max(since, served));
   }
   return found;
 }

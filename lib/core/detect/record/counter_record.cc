@@ -24,7 +24,9 @@ void CounterRecord::take(const Sample& sample, bool is_awaited_elsewhere) {
   probed_at_ = sample.at;
   if (has_heartbeat_ || now.running) read_before_ = std::exchange(read_at_, sample.at);
   waiting_ = now.waiting;
-  if (now.running && now.requests() == 0) empty_at_ = sample.at;
+  // Gauges that change only with a step stay empty all through a compilation.
+  const bool may_be_stale = still_since_ <= sample.at - std::chrono::minutes(1);
+  if (now.running && now.requests() == 0 && !may_be_stale) empty_at_ = sample.at;
   const bool is_deadlocked = now.waiting > 0.0 && now.running.value_or(0) == 0 && now.memory == 0.0;
   track_since(deadlocked_since_, is_deadlocked, sample.at);
   take_ranks(sample);

@@ -225,6 +225,19 @@ TEST(DeadModel, IsFoundByItsOwnHostIfUsersEnterAtAnother) {
   EXPECT_PRED2(is_about, took, 125);
 }
 
+TEST(DeadModel, IsNoneThatServesHereWhileUsersOfAnotherGatewayGiveUp) {
+  TwoModels node;
+  node.record.elsewhere.hear({{"m2", {.parts = {{.model = stable_hash("big"), .requests = 2}}}}});
+  const int took = node.until_dead([&](ProcessSample& one, int second) {
+    node.record.elsewhere.follow(one.at);
+    if (second % 100 == 1) node.asks();
+    if (second % 100 != 2) return;
+    node.running.clear();
+    node.serves("big");
+  });
+  EXPECT_EQ(took, 0);
+}
+
 TEST(DeadModel, SingleRequestsAtSeveralGatewaysAddUpIfTheyAreForOneModel) {
   for (const std::string model : {"big", "new"}) {
     TwoModels node;
