@@ -42,6 +42,7 @@ inline constexpr std::size_t kHeldBytesMax = 64 * kKiB;  // of an error, or of o
 inline constexpr std::size_t kGatheredBytesMax = kMiB;   // of a response that is no stream
 inline constexpr std::size_t kStoredIdsMax = 100'000;
 inline constexpr std::size_t kAcceptedKeysMax = 1024;
+inline constexpr std::size_t kKeyChecksMax = 1'000;  // that run at once, for each service
 
 // Servers.
 inline constexpr std::size_t kServicesMax = 1'000;
@@ -103,7 +104,13 @@ inline constexpr core::Duration kRepairAwaitedMax = std::chrono::minutes(15);
 inline constexpr core::Duration kTurnWithin = std::chrono::seconds(30);
 inline constexpr core::Duration kRefusedFor = std::chrono::minutes(10);
 inline constexpr std::size_t kSuspectsKeptMax = 10'000;
-inline constexpr std::size_t kWaitingMax = 1'000;  // new requests of a service without a server
+/// New requests wait behind the backlog of a fault until so long after its last refusal.
+inline constexpr core::Duration kBacklogLastsFor = std::chrono::seconds(10);
+/// A held request that is turned down so often, each time after the server has completed another
+/// one, is refused for a reason of its own, such as its key's rate limit.
+inline constexpr std::uint32_t kRefusalsMax = 5;
+/// Between ticks, the walk along the queue ends after so many requests that cannot start.
+inline constexpr std::size_t kPassedOverMax = 16;
 /// A stream that waits for a server gets a comment this often, so that no proxy closes it.
 inline constexpr core::Duration kCommentEvery = std::chrono::seconds(10);
 /// With `keep_alive`, so does one that has not begun, shortly before the 60 s that nginx waits.

@@ -45,10 +45,10 @@ std::optional<Duration> Exchange::short_lead() const {
   return std::chrono::abs(*lead);
 }
 
-std::tuple<Duration, Need::Is, std::size_t> Exchange::place_in_queue() const {
+Exchange::Place Exchange::place_in_queue() const {
   const Need::Is is = race_.blame.must_run_alone() ? Need::Is::New : race_.need_is();
   return {-short_lead().value_or(Duration::max()), is,
-          is == Need::Is::New ? 0 : request_.body.size() + stream_.kept_bytes()};
+          is == Need::Is::New ? 0 : request_.body.size() + stream_.kept_bytes(), number};
 }
 
 void Exchange::try_to_start(bool is_among_last) {
@@ -69,8 +69,6 @@ void Exchange::try_to_start(bool is_among_last) {
     return;
   }
   if (!is_first) return;
-  if (!race_.waits_since() && !race_.was_sent() && !service_.may_wait())
-    return fail(Lost::NoServer);
   trace_->waits();
   if (service_.outside().now() >= race_.wait(choice)) fail(Lost::NoServer);
 }
@@ -229,7 +227,8 @@ void Exchange::note_failure(const Attempt& attempt) {
   in_trouble_ = true;
   trace_->set_rescuing(true);
   service_.watch(*this);
-  if (rescue_ && !rescue_->server.empty()) return;
+  // A full queue only prolongs the wait of a held request.
+  if (rescue_ && (!rescue_->server.empty() || attempt.failure() == Failure::Full)) return;
   troubled_at_ = service_.outside().now();
   retaken_at_ = core::kNever;
   rescue_ = RescueReport{.server = attempt.server->config.name,

@@ -58,8 +58,9 @@ class Exchange final : public Pinned {
     return state_ == State::Waiting && race_.waits_since();
   }
   /// Lower goes first: rescued streams and then suspects by their size, then new requests, and then
-  /// those that began just before the only node crashed.
-  [[nodiscard]] std::tuple<Duration, Need::Is, std::size_t> place_in_queue() const;
+  /// those that began just before the only node crashed. Among equals the oldest is first.
+  using Place = std::tuple<Duration, Need::Is, std::size_t, std::uint64_t>;
+  [[nodiscard]] Place place_in_queue() const;
   [[nodiscard]] const auto& attempts() const { return race_.attempts(); }
   void list_attempts(std::vector<RunningAttempt>& into, Time now) const;
 

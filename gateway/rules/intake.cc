@@ -256,7 +256,7 @@ bool Intake::checks_key(Service& service, std::function<void()> then) {
     return false;
   const auto has_passed = [&](const auto& check) { return &check->service() == &service; };
   if (std::ranges::any_of(key_checks_, has_passed)) return false;
-  if (service.key_checks >= kWaitingMax) {
+  if (service.key_checks >= kKeyChecksMax) {
     leave_to(service)->fail(Lost::NoServer);
     return true;
   }

@@ -35,7 +35,7 @@ bool has_turn(const Server& server, const Need& need, bool alone, Time now) {
   const std::size_t times = std::size_t{1} << static_cast<std::size_t>(
                                 std::min(need.paced_for / kRescuesDoubleEvery, kDoublingsMax));
   if (alone && server.suspects >= times) return false;
-  return now >= server.full_until && server.rescues < times * kRescuesAtOnce;
+  return server.room.admits(server.running.size(), now) && server.rescues < times * kRescuesAtOnce;
 }
 
 }  // namespace
@@ -83,8 +83,16 @@ Choice Pool::choose(const Need& need, bool last_node, Time now) {
   if (need.is == Need::Is::Rescue) {
     std::erase_if(candidates,
                   [&](const auto& server) { return !has_turn(*server, need, false, now); });
-    if (candidates.empty()) return {.paced = true};
+  } else {
+    // A request that is passed to a frozen server is lost with its restart.
+    if (need.goes_once) std::erase_if(candidates, [](const auto& one) { return one->is_frozen(); });
+    if (candidates.empty()) return {.paced = true, .frozen = true};
+    std::erase_if(candidates, [&](const auto& server) {
+      return (need.was_held || server->room.has_backlog(now)) &&
+             !server->room.admits(server->running.size(), now);
+    });
   }
+  if (candidates.empty()) return {.paced = true};
   return {.server = among(candidates, need.demand, now)};
 }
 
@@ -109,6 +117,12 @@ bool Pool::has_room(const Need& need, Time now) const {
 }
 
 bool Pool::has_usable() const { return std::ranges::any_of(servers, &Server::is_usable); }
+
+Time Pool::worked_at() const {
+  Time newest;
+  for (const auto& server : servers) newest = std::max(newest, server->worked_at());
+  return newest;
+}
 
 void Pool::set_unattended(bool is_unattended) {
   const auto serves = [](const auto& server) {

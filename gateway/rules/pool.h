@@ -29,6 +29,8 @@ struct Need {
   bool second = false;                 // an attempt still runs, so only a good server is worth it
   bool harmless = false;               // that attempt may live, so no model in use may be evicted
   bool free_slot = false;
+  bool was_held = false;          // it has waited at the gateway
+  bool goes_once = false;         // it cannot be sent again
   std::vector<std::string> only;  // names of servers; empty: any
   std::vector<const Server*> excluded;
   std::vector<const Server*> tried;
@@ -37,6 +39,7 @@ struct Need {
 struct Choice {
   std::shared_ptr<Server> server;  // null: none
   bool paced = false;              // there is one, but it must wait for its turn
+  bool frozen = false;             // that turn comes when a frozen server responds again
   bool last = false;               // no other server is usable
 };
 
@@ -47,6 +50,8 @@ class Pool {
   /// A server that suits, and is not full.
   [[nodiscard]] bool has_room(const Need& need, Time now) const;
   [[nodiscard]] bool has_usable() const;
+  /// The newest work of any server.
+  [[nodiscard]] Time worked_at() const;
   /// Without fettled, diversions lapse, and the last resorts serve while no other server can.
   void set_unattended(bool is_unattended);
   /// Doubts the servers on the host of one that has just become unreachable. Else a request would

@@ -59,7 +59,11 @@ Need::Is Race::need_is() const {
 }
 
 Need Race::need() const {
-  Need need{.is = need_is(), .demand = demand_, .second = has_live()};
+  Need need{.is = need_is(),
+            .demand = demand_,
+            .second = has_live(),
+            .was_held = waits_since_.has_value(),
+            .goes_once = request_.route.is == Route::Is::Inference && !request_.is_repeatable()};
   if (paced_since_) need.paced_for = service_.outside().now() - *paced_since_;
   const auto may_live = [](const auto& attempt) {
     return attempt->is_live() && !attempt->server->is_ending();
@@ -129,12 +133,18 @@ Choice Race::choose_in_queue(bool in_line) {
 
 Time Race::wait(const Choice& choice) {
   waits_since_ = waits_since_.value_or(service_.outside().now());
-  if (choice.paced && blame.must_run_alone()) {
-    waits_since_ = service_.outside().now();  // so that it can still wait for the next restart
-    return *paced_since_ + Replay::kAloneWithin + kTurnWithin;
+  if (!choice.paced) {
+    found_no_server_ = true;
+    return service_.waits_until(*waits_since_);
   }
-  return choice.paced ? *paced_since_ + std::max(service_.config()->wait, kTurnWithin)
-                      : service_.waits_until(*waits_since_);
+  if (choice.frozen || blame.must_run_alone()) {
+    waits_since_ = service_.outside().now();  // so that it can still wait for the next restart
+    // The server's own queue has no limit either, and it may be at one long job.
+    return choice.frozen ? core::kNever : *paced_since_ + Replay::kAloneWithin + kTurnWithin;
+  }
+  // A backlog may take any time, as long as it shrinks.
+  const Time since = std::max(*paced_since_, is_in_backlog() ? service_.pool.worked_at() : Time{});
+  return since + std::max(service_.config()->wait, kTurnWithin);
 }
 
 Attempt& Race::open(Exchange& exchange, const Choice& choice, const Origin& origin,

@@ -107,6 +107,10 @@ class Race {
  private:
   [[nodiscard]] Need need() const;
   [[nodiscard]] bool runs_alone() const;
+  [[nodiscard]] bool is_rescued() const;
+  /// A fault has delayed it, and no server refuses it for a reason of its own.
+  [[nodiscard]] bool is_in_backlog() const;
+  void note_refusal(Server& server);
   [[nodiscard]] bool only_queues(const Attempt& attempt, Time now) const;
   [[nodiscard]] std::optional<Cause> cause_of_full(const Attempt& attempt, Time now);
   [[nodiscard]] bool may_retry_error(Time now);
@@ -128,6 +132,9 @@ class Race {
   std::uint32_t yields_ = 0;
   std::optional<Time> waits_since_;
   std::optional<Time> paced_since_;
+  bool found_no_server_ = false;
+  std::uint32_t refusals_ = 0;              // see kRefusalsMax
+  std::uint64_t completed_at_refusal_ = 0;  // Server::completed() at the newest one
   bool tried_for_room_ = false;
   bool is_remote_ = false;
   bool was_dropped_ = false;

@@ -64,6 +64,7 @@ void Race::give_up(Attempt& attempt, Cause cause) {
   if (cause == Cause::Death)
     blame.count(attempt, server->died_in_attempt(precedes_exit(attempt.held)));
   if (cause == Cause::Broken) blame.count(attempt, server->fault());
+  if (cause == Cause::Full && (waits_since_ || is_rescued())) note_refusal(*server);
   if (cause == Cause::Shortage) starts_after_ = service_.outside().now() + kTick;
   if (cause == Cause::Unfit) stream_.rule_out_rest();
   if (cause == Cause::NoModel) without_model_.push_back(server);
@@ -111,10 +112,21 @@ bool Race::may_retry_error(Time now) {
          (spares_one || service_.config()->last_node) && peer_has_room(now);
 }
 
-/// A new request tries one peer. The peers are often full after a death, so a rescued one waits.
+bool Race::is_rescued() const { return ran_ > 0 || stream_.has_tokens() || attempts_.size() > 1; }
+
+bool Race::is_in_backlog() const {
+  return (found_no_server_ || is_rescued()) && refusals_ < kRefusalsMax;
+}
+
+void Race::note_refusal(Server& server) {
+  if (std::exchange(completed_at_refusal_, server.completed()) != server.completed()) ++refusals_;
+  server.room.turned_down(server.running.size(), is_in_backlog(), service_.outside().now());
+}
+
+/// A new request tries one peer. Servers are often full after a fault, so a held one waits on.
 std::optional<Race::Cause> Race::cause_of_full(const Attempt& attempt, Time now) {
-  const bool is_rescued = ran_ > 0 || stream_.has_tokens() || attempts_.size() > 1;
-  if (is_rescued || !attempt.server->is_reachable()) return Cause::Full;
+  const bool waits_on = waits_since_ && request_.is_repeatable() && refusals_ < kRefusalsMax;
+  if (is_rescued() || waits_on || !attempt.server->is_reachable()) return Cause::Full;
   if (!tried_for_room_ && peer_has_room(now)) {
     tried_for_room_ = true;
     return Cause::Full;

@@ -21,6 +21,7 @@
 
 #include "gateway/rules/fault.h"
 #include "gateway/rules/ports.h"
+#include "gateway/rules/room.h"
 #include "gateway/rules/workload.h"
 
 namespace fettle::gateway {
@@ -70,8 +71,13 @@ class Server final : public ServerEvents {
   /// No slot is known to be free either, so a new request may only queue.
   [[nodiscard]] bool is_silent(Time now) const;
   [[nodiscard]] Time worked_at() const { return worked_at_; }
+  [[nodiscard]] std::uint64_t completed() const {
+    return ended.at(static_cast<std::size_t>(AttemptEnd::Whole));
+  }
   /// Stalled or dead.
   [[nodiscard]] bool is_stalled() const { return is_stalled_; }
+  /// It is stalled, and its web server takes connections without responding.
+  [[nodiscard]] bool is_frozen() const { return is_stalled_ && health_ == Health::Blocks; }
   /// Since its death it has served neither a user nor the canary, so it gets no rescued request.
   [[nodiscard]] bool is_starting() const { return judged_.starts && !has_served_; }
   /// It works, but its requests should go on elsewhere.
@@ -153,6 +159,7 @@ class Server final : public ServerEvents {
   bool stands_in = false;      // it is in traffic as ServerConfig::last_resort
 
   Time full_until;
+  Room room;
   Workload work;
   std::shared_ptr<const Cache> cache = std::make_shared<Cache>();
   double turn = 0;  // of servers that are equally good, the one with the lowest is next

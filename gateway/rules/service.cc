@@ -1,8 +1,8 @@
 #include "gateway/rules/service.h"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
-#include <unordered_set>
 #include <utility>
 
 namespace fettle::gateway {
@@ -126,8 +126,8 @@ ServiceStatus Service::status(bool with_traffic) const {
   if (with_traffic) status.traffic = meter.totals;
   status.open = exchanges_.size();
   status.spells = harm.spells(outside_.now());
-  status.waiting =
-      static_cast<std::uint64_t>(std::ranges::count_if(queue_, &Exchange::waits_for_server));
+  status.waiting = static_cast<std::uint64_t>(
+      std::ranges::count_if(watched_ | std::views::values, &Exchange::waits_for_server));
   return status;
 }
 
@@ -181,8 +181,12 @@ void Service::settle() {
     no_server_since_ = now;
   }
   pool.doubt_lost_hosts();
-  if (std::exchange(checked_, false)) tick_exchanges(now);
-  serve_queue();
+  const bool is_tick = std::exchange(checked_, false);
+  if (is_tick) {
+    tick_exchanges(now);
+    sort_queue();
+  }
+  serve_queue(is_tick);
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) server->tick(config_->health_path);
   }
@@ -206,20 +210,28 @@ void Service::tick_exchanges(Time now) {
   }
 }
 
-void Service::serve_queue() {
-  if (queue_.empty()) return;
-  std::unordered_set<const Exchange*> seen;
-  std::erase_if(queue_,
-                [&](const auto& one) { return !one->is_queued() || !seen.insert(&*one).second; });
-  // This runs for each new request, which usually belongs at the end.
-  if (!std::ranges::is_sorted(queue_, {}, &Exchange::place_in_queue))
-    std::ranges::stable_sort(queue_, {}, &Exchange::place_in_queue);
-  serving_queue_ = true;
-  std::size_t behind = queue_.size();
-  for (const auto& exchange : std::vector(queue_))
-    exchange->try_to_start(--behind < Replay::kInLineMax);
-  serving_queue_ = false;
-  std::erase_if(queue_, [](const auto& one) { return !one->is_queued(); });
+/// A request's place changes when a fault at which it ran is decided.
+void Service::sort_queue() {
+  for (auto entry = queue_.begin(); entry != queue_.end();) {
+    const auto one = entry++;
+    const Exchange& exchange = *one->second;
+    if (exchange.is_queued() && exchange.place_in_queue() == one->first) continue;
+    if (exchange.is_queued()) queue_.emplace(exchange.place_in_queue(), one->second);
+    queue_.erase(one);
+  }
+}
+
+/// This runs for each request that comes or ends, so it must not walk a long queue then.
+void Service::serve_queue(bool whole) {
+  std::size_t stayed = 0;
+  for (auto entry = queue_.begin(); entry != queue_.end();) {
+    if (stayed == kPassedOverMax && !whole) return;
+    Exchange& exchange = *entry->second;
+    const std::size_t behind = queue_.size() - stayed - 1;
+    exchange.try_to_start(behind < Replay::kInLineMax);
+    if (exchange.is_queued()) ++stayed;
+    entry = exchange.is_queued() ? std::next(entry) : queue_.erase(entry);
+  }
 }
 
 std::string& Service::scratch() {
@@ -228,7 +240,7 @@ std::string& Service::scratch() {
 }
 
 void Service::queue(Exchange& exchange) {
-  queue_.push_back(exchanges_.at(exchange.number));
+  queue_.emplace(exchange.place_in_queue(), exchanges_.at(exchange.number));
   watch(exchange);
   wake();
 }

@@ -55,8 +55,6 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   void queue(Exchange& exchange);
   /// It gets each tick until it is calm.
   void watch(Exchange& exchange) { watched_.emplace(exchange.number, &exchange); }
-  /// There is room for one more new request without a server.
-  [[nodiscard]] bool may_wait() const { return queue_.size() < kWaitingMax || serving_queue_; }
   /// For a request that has found no server since then.
   [[nodiscard]] Time waits_until(Time since) const;
   /// What a client is told of a request that is lost.
@@ -80,7 +78,9 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
  private:
   void settle();
   void tick_exchanges(Time now);
-  void serve_queue();
+  void sort_queue();
+  /// `whole`: also those far behind the first that cannot start.
+  void serve_queue(bool whole);
   [[nodiscard]] std::vector<std::shared_ptr<Exchange>> all() const;
 
   Outside& outside_;
@@ -90,12 +90,11 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::uint64_t taken_ = 0;
   std::map<std::uint64_t, std::shared_ptr<Exchange>> exchanges_;  // by Exchange::number
   std::map<std::uint64_t, Exchange*> watched_;
-  std::uint64_t next_calm_ = 0;  // they get a tick in turns
-  std::vector<std::shared_ptr<Exchange>> queue_;
+  std::uint64_t next_calm_ = 0;                                 // they get a tick in turns
+  std::map<Exchange::Place, std::shared_ptr<Exchange>> queue_;  // also some that have left it
   std::vector<std::shared_ptr<void>> discarded_;
   std::string scratch_;
   bool woken_ = false;
-  bool serving_queue_ = false;
   bool checked_ = false;  // a check has ended, or a suspicion has changed
 
   /// Nothing: fettled is away. After the gateway's start it gets that long to come.

@@ -327,11 +327,11 @@ TEST(GatewayRescue, RequestsOutliveTheRestartOfTheOnlyServer) {
             (decltype(ServiceStatus::saved){{"continued", 1}, {"waited", 1}}));
 }
 
-TEST(GatewayRescue, WaitingIsBoundedInTimeAndNumber) {
+TEST(GatewayRescue, WaitingIsBoundedInTime) {
   Rig gateway({"a"});
   gateway.set("a", Admin::Maint);
-  for (std::size_t i = 0; i < kWaitingMax; ++i) gateway.ask("{}");
-  EXPECT_EQ(gateway.ask("{}").status, 503);
+  for (int i = 0; i < 1'500; ++i) gateway.ask("{}");
+  EXPECT_EQ(gateway.clients.back().status, 0);
   EXPECT_EQ(gateway.clients.front().status, 0);
   gateway.time = gateway.time + gateway.config.wait;
   gateway.pass(kTick);
