@@ -1,5 +1,6 @@
 #include "gateway/formats/json_spans.h"
 
+#include <algorithm>
 #include <bit>
 #include <charconv>
 #include <cstring>
@@ -29,6 +30,17 @@ const char* next_special(const char* at, const char* end) {
   }
   while (at != end && *at != '"' && *at != '\\') ++at;
   return at;
+}
+
+/// The quote that ends a string, or `end`. No escape is open at `from`.
+const char* closing_quote(const char* from, const char* end) {
+  const std::string_view text(from, end);
+  for (std::size_t at = text.find('"'); at != std::string_view::npos; at = text.find('"', at + 1)) {
+    std::size_t backslashes = 0;
+    while (backslashes < at && text[at - backslashes - 1] == '\\') ++backslashes;
+    if (backslashes % 2 == 0) return from + at;
+  }
+  return end;
 }
 
 /// Of `\uXXXX` at the beginning.
@@ -133,9 +145,11 @@ void Scanner::fail() {
 }
 
 void Scanner::pass_string() {
-  const char* at = next_special(at_ + 1, end_);
-  while (end_ - at >= 2 && *at == '\\') at = next_special(at + 2, end_);
-  if (at == end_ || *at != '"') return fail();
+  constexpr std::ptrdiff_t kShortBytes = 64;
+  const char* const short_end = at_ + std::min(end_ - at_, kShortBytes);
+  const char* at = next_special(at_ + 1, short_end);
+  if (at == short_end || *at != '"') at = closing_quote(at, end_);
+  if (at == end_) return fail();
   at_ = at + 1;
 }
 
@@ -233,19 +247,33 @@ std::string_view last_item(std::string_view array) {
 
 std::string spliced(std::string_view whole, std::string_view part, std::string_view replacement) {
   const auto begin = static_cast<std::size_t>(part.data() - whole.data());
+  constexpr std::size_t kRoomForMembers = 128;  // so that set_member() need not copy a large body
   std::string out;
-  out.reserve(whole.size() - part.size() + replacement.size());
+  out.reserve(whole.size() - part.size() + replacement.size() + kRoomForMembers);
   out.append(whole.substr(0, begin)).append(replacement).append(whole.substr(begin + part.size()));
   return out;
 }
 
-std::string with_member(std::string_view object, std::string_view key, std::string_view value) {
-  if (const auto old = member(object, key); !old.empty()) return spliced(object, old, value);
-  const std::string_view whole = Scanner(object).value();
-  if (!whole.starts_with('{')) return std::string(object);
-  std::string added = is_set(whole) ? "," : "";
+void set_member(std::string& whole, std::string_view object, std::string_view key,
+                std::string_view value) {
+  const auto offset_of = [&](const char* at) {
+    return static_cast<std::size_t>(at - whole.data());
+  };
+  if (const auto old = member(object, key); !old.empty()) {
+    whole.replace(offset_of(old.data()), old.size(), value);
+    return;
+  }
+  const std::string_view braces = Scanner(object).value();
+  if (!braces.starts_with('{')) return;
+  std::string added = is_set(braces) ? "," : "";
   added.append(quote(key)).append(":").append(value);
-  return spliced(object, whole.substr(whole.size() - 1, 0), added);
+  whole.insert(offset_of(&braces.back()), added);
+}
+
+std::string with_member(std::string_view object, std::string_view key, std::string_view value) {
+  std::string changed(object);
+  set_member(changed, changed, key, value);
+  return changed;
 }
 
 std::string without_member(std::string_view object, std::string_view key) {

@@ -175,9 +175,7 @@ std::string with_budget_left(std::string request, const Dialect& dialect, const 
     const std::string_view object = dialect.options.empty()
                                         ? std::string_view(request)
                                         : spans::member(request, dialect.options);
-    if (!object.empty()) {
-      request = spans::spliced(request, object, spans::with_member(object, key, left));
-    }
+    if (!object.empty()) spans::set_member(request, object, key, left);
   };
   for (const std::string_view key : kBudgetKeys) lessen(key, 1);
   lessen("min_tokens", 0);
@@ -250,7 +248,7 @@ std::expected<RestPlan, NoRest> plan_continuation(const Adapter& adapter, std::s
     if (!budget) return std::unexpected(NoRest::Unproven);
     if (*budget > 0 && *budget >= spent) {
       const std::int64_t left = std::max<std::int64_t>(*budget - spent, 1);
-      plan.body = spans::with_member(*plan.body, "max_tokens", std::to_string(left));
+      spans::set_member(*plan.body, *plan.body, "max_tokens", std::to_string(left));
     }
   }
   return plan;
@@ -280,8 +278,9 @@ std::optional<std::string> continuing(const Adapter& adapter, const AskedFor& as
                                       const Written& written, const method::Words& words) {
   auto request = adapter.with_answer(asked, written, words);
   if (!request || !words.contains(method::kFlags) || !adapter.dialect.takes_flags) return request;
-  request = spans::with_member(*request, "continue_final_message", "true");
-  return spans::with_member(*request, "add_generation_prompt", "false");
+  spans::set_member(*request, *request, "continue_final_message", "true");
+  spans::set_member(*request, *request, "add_generation_prompt", "false");
+  return request;
 }
 
 bool may_plan_rest(const Adapter& adapter, std::string_view body, const Transcript& sent,
