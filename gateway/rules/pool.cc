@@ -29,13 +29,19 @@ bool suits(const Server& server, const Need& need, Time now) {
                                       !server.may_be_exiting() && !server.is_starting());
 }
 
+/// Notes a backlog that the server keeps waiting.
+bool admits(Server& server, const Need& need, Time now) {
+  const bool is_paced = need.is != Need::Is::New || need.was_held || server.room.has_backlog(now);
+  if (!is_paced || server.admits_held(now)) return true;
+  if (need.is_in_backlog) server.room.note_backlog(now);
+  return false;
+}
+
 /// `alone`: it is a suspect, and that is the last server.
-bool has_turn(const Server& server, const Need& need, bool alone, Time now) {
-  constexpr std::int64_t kDoublingsMax = 20;
-  const std::size_t times = std::size_t{1} << static_cast<std::size_t>(
-                                std::min(need.paced_for / kRescuesDoubleEvery, kDoublingsMax));
+bool has_turn(Server& server, const Need& need, bool alone, Time now) {
+  const std::size_t times = doubled_each(kRescuesDoubleEvery, need.paced_for);
   if (alone && server.suspects >= times) return false;
-  return server.room.admits(server.running.size(), now) && server.rescues < times * kRescuesAtOnce;
+  return admits(server, need, now) && server.rescues < times * kRescuesAtOnce;
 }
 
 }  // namespace
@@ -87,10 +93,7 @@ Choice Pool::choose(const Need& need, bool last_node, Time now) {
     // A request that is passed to a frozen server is lost with its restart.
     if (need.goes_once) std::erase_if(candidates, [](const auto& one) { return one->is_frozen(); });
     if (candidates.empty()) return {.paced = true, .frozen = true};
-    std::erase_if(candidates, [&](const auto& server) {
-      return (need.was_held || server->room.has_backlog(now)) &&
-             !server->room.admits(server->running.size(), now);
-    });
+    std::erase_if(candidates, [&](const auto& server) { return !admits(*server, need, now); });
   }
   if (candidates.empty()) return {.paced = true};
   return {.server = among(candidates, need.demand, now)};

@@ -30,6 +30,7 @@ struct Need {
   bool harmless = false;               // that attempt may live, so no model in use may be evicted
   bool free_slot = false;
   bool was_held = false;          // it has waited at the gateway
+  bool is_in_backlog = false;     // because of a fault
   bool goes_once = false;         // it cannot be sent again
   std::vector<std::string> only;  // names of servers; empty: any
   std::vector<const Server*> excluded;

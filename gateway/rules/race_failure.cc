@@ -120,7 +120,7 @@ bool Race::is_in_backlog() const {
 
 void Race::note_refusal(Server& server) {
   if (std::exchange(completed_at_refusal_, server.completed()) != server.completed()) ++refusals_;
-  server.room.turned_down(server.running.size(), is_in_backlog(), service_.outside().now());
+  server.room.turned_down(server.running.size(), service_.outside().now());
 }
 
 /// A new request tries one peer. Servers are often full after a fault, so a held one waits on.

@@ -11,24 +11,28 @@
 
 namespace fettle::gateway {
 
+/// 1 at first. It stops growing at about a million.
+inline std::size_t doubled_each(Duration period, Duration passed) {
+  constexpr std::int64_t kDoublingsMax = 20;
+  return std::size_t{1} << std::clamp<std::int64_t>(passed / period, 0, kDoublingsMax);
+}
+
 class Room {
  public:
   /// The server has turned a held request down, while `running` others were there.
-  /// `is_of_fault`: a fault had delayed that request, and not only this pacing.
-  void turned_down(std::size_t running, bool is_of_fault, Time now) {
+  void turned_down(std::size_t running, Time now) {
     taken_ = running;
     full_at_ = now;
-    if (is_of_fault) backlog_until_ = now + kBacklogLastsFor;
   }
+  /// A request that a fault has delayed finds no room there.
+  void note_backlog(Time now) { backlog_until_ = now + kBacklogLastsFor; }
 
   /// One more held request may go there. Each request that ends makes room for one. The excess
   /// doubles each kFullFor without a refusal, since the server may have been full for other
   /// reasons.
   [[nodiscard]] bool admits(std::size_t running, Time now) const {
-    constexpr std::int64_t kDoublingsMax = 20;
-    if (full_at_ == core::kNever) return true;
-    const std::int64_t doublings = std::min((now - full_at_) / kFullFor, kDoublingsMax);
-    return running + 1 < taken_ + (std::size_t{1} << static_cast<std::size_t>(doublings));
+    return full_at_ == core::kNever ||
+           running + 1 < taken_ + doubled_each(kFullFor, now - full_at_);
   }
 
   /// The backlog of a fault fills its queue, so new requests wait for room too. In any other

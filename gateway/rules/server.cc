@@ -35,6 +35,14 @@ void Server::served(std::string_view model, std::size_t ahead, Time now) {
 
 bool Server::has_free_slot() const { return judged_.batches || running.size() < slots_; }
 
+/// A response that is no stream shows no token, so a silent server may have more slots than it has
+/// shown.
+bool Server::admits_held(Time now) const {
+  const std::size_t most =
+      std::max(kHeldAtOnce, 2 * slots_) * doubled_each(kFullFor, now - quiet_since_);
+  return room.admits(running.size(), now) && (judged_.batches || running.size() - streams < most);
+}
+
 bool Server::is_silent(Time now) const {
   return !has_free_slot() && now - quiet_since_ >= kSilentAfter;
 }

@@ -66,6 +66,8 @@ class Server final : public ServerEvents {
   [[nodiscard]] bool is_doubted() const { return !has_checked(doubt_) && streams == 0; }
   [[nodiscard]] bool is_full(Time now) const { return judged_.has_queue || now < full_until; }
   [[nodiscard]] bool has_free_slot() const;
+  /// One more of the requests that were held or rescued may go there.
+  [[nodiscard]] bool admits_held(Time now) const;
   [[nodiscard]] std::size_t slots() const { return slots_; }
   [[nodiscard]] bool has_shown_all_slots() const { return running_max_ > 2 * slots_; }
   /// No slot is known to be free either, so a new request may only queue.

@@ -56,6 +56,20 @@ TEST_F(Backlog, ReturnsOldestFirstAsTheServerMakesRoomAndHoweverLongThatTakes) {
   EXPECT_EQ(gateway.survey().saved, (decltype(ServiceStatus::saved){{"waited", kHeld}}));
 }
 
+TEST_F(Backlog, AServerThatRefusesNothingGetsMoreOnlyAsItRespondsOrStaysSilent) {
+  gateway.set("a", Admin::Maint);
+  for (std::size_t i = 0; i < 3 * kHeldAtOnce; ++i) ask();
+  gateway.set("a", Admin::Ready);
+  EXPECT_EQ(gateway.calls.size(), kHeldAtOnce);
+  ask();
+  gateway.calls.front().respond(200, "{}");
+  gateway.settle();
+  EXPECT_EQ(gateway.calls.size(), kHeldAtOnce + 1);
+  EXPECT_EQ(gateway.calls.back().body, chat(std::to_string(kHeldAtOnce), false));
+  gateway.pass(kFullFor);
+  EXPECT_EQ(gateway.open_at("a").size(), 2 * kHeldAtOnce);
+}
+
 TEST_F(Backlog, NewRequestsWaitBehindItButGetTheServersOwnResponseInALaterOverload) {
   hold(8);
   const std::size_t sent = gateway.calls.size();
