@@ -136,10 +136,10 @@ Time Race::wait(const Choice& choice) {
   waits_since_ = waits_since_.value_or(service_.outside().now());
   if (!choice.paced) {
     found_no_server_ = true;
-    return service_.waits_until(*waits_since_);
+    return service_.waits_until(std::max(*waits_since_, waits_anew_));
   }
   if (choice.frozen || blame.must_run_alone()) {
-    waits_since_ = service_.outside().now();  // so that it can still wait for the next restart
+    waits_anew_ = service_.outside().now();
     // The server's own queue has no limit either, and it may be at one long job.
     return choice.frozen ? core::kNever : *paced_since_ + Replay::kAloneWithin + kTurnWithin;
   }

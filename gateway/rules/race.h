@@ -131,6 +131,7 @@ class Race {
   Time starts_after_;    // a shortage
   std::uint32_t yields_ = 0;
   std::optional<Time> waits_since_;
+  Time waits_anew_;  // a long wait for its turn leaves it the whole time for the next restart
   std::optional<Time> paced_since_;
   bool found_no_server_ = false;
   std::uint32_t refusals_ = 0;              // see kRefusalsMax
