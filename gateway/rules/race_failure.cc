@@ -64,7 +64,7 @@ void Race::give_up(Attempt& attempt, Cause cause) {
   if (cause == Cause::Death)
     blame.count(attempt, server->died_in_attempt(precedes_exit(attempt.held)));
   if (cause == Cause::Broken) blame.count(attempt, server->fault());
-  if (cause == Cause::Full && (waits_since_ || is_rescued())) note_refusal(*server);
+  if (cause == Cause::Full) note_refusal(*server);
   if (cause == Cause::Shortage) starts_after_ = service_.outside().now() + kTick;
   if (cause == Cause::Unfit) stream_.rule_out_rest();
   if (cause == Cause::NoModel) without_model_.push_back(server);
@@ -119,13 +119,17 @@ bool Race::is_in_backlog() const {
 }
 
 void Race::note_refusal(Server& server) {
+  const Time now = service_.outside().now();
+  if (!waits_since_ && !is_rescued() && !server.room.has_backlog(now)) return;
   if (std::exchange(completed_at_refusal_, server.completed()) != server.completed()) ++refusals_;
-  server.room.turned_down(server.running.size(), service_.outside().now());
+  server.room.turned_down(server.running.size(), now);
 }
 
-/// A new request tries one peer. Servers are often full after a fault, so a held one waits on.
+/// A new request tries one peer. Servers are often full after a fault, so one that was held, or
+/// meets such a backlog, waits on.
 std::optional<Race::Cause> Race::cause_of_full(const Attempt& attempt, Time now) {
-  const bool waits_on = waits_since_ && request_.is_repeatable() && refusals_ < kRefusalsMax;
+  const bool waits_on = (waits_since_ || attempt.server->room.has_backlog(now)) &&
+                        request_.is_repeatable() && refusals_ < kRefusalsMax;
   if (is_rescued() || waits_on || !attempt.server->is_reachable()) return Cause::Full;
   if (!tried_for_room_ && peer_has_room(now)) {
     tried_for_room_ = true;

@@ -85,6 +85,16 @@ TEST_F(Backlog, NewRequestsWaitBehindItButGetTheServersOwnResponseInALaterOverlo
   EXPECT_EQ(later.status, 429);
 }
 
+TEST_F(Backlog, ANewRequestThatItCrowdsOutWaitsOn) {
+  gateway.set("a", Admin::Maint);
+  for (std::size_t i = 0; i < 2 * kTakes; ++i) ask();
+  gateway.set("a", Admin::Ready);
+  const Client& crowded_out = ask();
+  turn_down();
+  for (std::size_t i = 0; i <= 2 * kTakes; ++i) serve_one(kErrorHeldFor);
+  EXPECT_EQ(crowded_out.status, 200);
+}
+
 TEST_F(Backlog, OneThatIsRefusedAlthoughOthersEndGetsThatResponse) {
   hold(20);
   const Client& limited = gateway.clients.at(kTakes);
