@@ -66,7 +66,9 @@ void ActivityRecorder::update_report() {
   if (now.works) notes_.works_at = last().at;
   // The observers' failures from a wait that has ended well outlast it by some probes.
   constexpr Duration kObserversLag = std::chrono::seconds(30);
-  const Time good_news = std::max(life().progress_at, node_.health().recovered_at);
+  // Counters that were silent during a step date its progress from their reading before it.
+  const Time good_news =
+      std::max({life().progress_at, node_.health().recovered_at, node_.counters().changed_at()});
   const bool ended_well = notes_.works_at && good_news > *notes_.works_at - kReportGrain &&
                           last().at - *notes_.works_at < kObserversLag;
   if (now.is == Activity::None && ended_well) {
