@@ -155,9 +155,12 @@ function compare(books, report) {
   return times.toSorted((a, b) => Math.abs(b[1]) - Math.abs(a[1]))[0];
 }
 
+const numberIn = (text) => Number(text.replace(/\D/g, ''));
+
 async function checkFormats(site, report) {
-  const sentence = new RegExp(`requests: ${report.requests.lost.toLocaleString('en')} lost \\(\\S+ of them estimated\\), \\S+ waited`);
-  assert.match(await site.fettle('report', '--since', '1h'), sentence);
+  // The estimate follows the average rate of requests, so it may differ between two reports.
+  const [, lost, estimated] = (await site.fettle('report', '--since', '1h')).match(/requests: (\S+) lost \((\S+) of them estimated\), \S+ waited/);
+  assert.strictEqual(numberIn(lost) - numberIn(estimated), report.requests.lost - report.requests.lost_estimate);
   assert.match(await site.fettle('report', 'chat', '--output', 'markdown'), /^## chat\n[^]*^\| \S+ \S+ \| - \| .* \| planned stop \|/m);
   assert.match(await site.fettle('report', '--limit', '2'), /Not listed: 3 earlier rows/);
   await assert.rejects(site.fettle('report', '--since', 'Tuesday'), /since is a duration/);
@@ -167,8 +170,8 @@ async function checkFormats(site, report) {
   await page.getByRole('link', { name: 'Report', exact: true }).click();
   await page.getByRole('link', { name: 'Day', exact: true }).click();
   await page.getByText('Requests in each hour', { exact: true }).waitFor();
-  const lost = await page.locator('td[data-title=Lost]').allInnerTexts();
-  assert.deepStrictEqual(lost.map((text) => Number(text.replace(/\D/g, ''))), report.rows.map((row) => row.lost));
+  const cells = await page.locator('td[data-title=Lost]').allInnerTexts();
+  assert.deepStrictEqual(cells.map(numberIn), report.rows.map((row) => row.lost));
   await assertAccessible(page);
   await picture(page, 'report');
   assert.deepStrictEqual(problems, []);

@@ -7,7 +7,7 @@ const { CHAT, story } = require('../../support/js/gateway_site.js');
 const { WAIT_MS } = require('../../support/js/scripted_server.js');
 
 // Of gateway/rules/bounds.h, the times a little shorter.
-const WAITING_MAX = 1000;
+const MANY = 1000;
 const RESCUES_AT_ONCE = 8;
 const RESCUES_DOUBLE_MS = 240;
 
@@ -249,12 +249,13 @@ describe('with no server left', { concurrency: 4 }, () => {
     await site.counts({ lost: { no_server: 2 } });
   });
 
-  story('no more than a thousand new requests wait', { servers: 'a' }, async (site) => {
+  story('a thousand requests that wait leave room for the next', { servers: 'a' }, async (site) => {
     await site.suspect({ recovering: true });
     await site.set('a', { admin: 'maint' });
-    for (let i = 0; i < WAITING_MAX; i += 1) site.wire().send(`POST ${CHAT} HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}`);
-    await site.untilStatus(({ waiting }) => waiting === WAITING_MAX);
-    await site.chat().isError('no_server');
+    for (let i = 0; i < MANY; i += 1) site.wire().send(`POST ${CHAT} HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\n{}`);
+    await site.untilStatus(({ waiting }) => waiting === MANY);
+    site.chat();
+    await site.untilStatus(({ waiting }) => waiting === MANY + 1);
   });
 
   story('a request whose client has left is not sent later', { servers: 'a' }, async (site) => {
