@@ -23,8 +23,8 @@ std::string without_boundary(std::string_view body, std::string_view content_typ
   return same.append(body);
 }
 
-/// The servers crashed in the same second, when the request had been at all of them for longer. Its
-/// attempts begin seconds apart, so the cause is something that they share, such as a GPU.
+/// The servers crashed in the same second, when the request was at all of them. Its attempts begin
+/// seconds apart, so the cause is something that they share, such as a GPU.
 bool have_common_cause(const Faults& faults, Time arrived) {
   constexpr Duration kTogether = std::chrono::seconds(1);
   Time first = core::kNever;
@@ -34,7 +34,8 @@ bool have_common_cause(const Faults& faults, Time arrived) {
     first = std::min(first, fault->crashed_at);
     last = std::max(last, fault->crashed_at);
   }
-  return first - arrived >= kTogether && last - first < kTogether;
+  // A crash that made the request move may be known only by the next check.
+  return first - arrived >= 2 * kCheckGap && last - first < kTogether;
 }
 
 }  // namespace

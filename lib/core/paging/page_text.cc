@@ -231,6 +231,8 @@ std::string playbook_gap_sentence(const State& state, const std::string& service
 std::string advice_without_fault(const State& state, const Incident& outage) {
   const ServiceSpec* service = find_service(state.spec, outage.service);
   if (service == nullptr) return "";
+  if (is_gap_planned(state, outage.service))
+    return "A planned restart of its only node is under way.";
   const NextAct next = next_act_without_fault(state, *service);
   if (next.what != NextAct::What::Operator) return next.in_full();
   const NodeSpec* only = only_node_of(state, outage.service);
@@ -267,8 +269,6 @@ std::string outage_advice(const State& state, const AlertSubject& subject, Alert
   });
   if (planned && subject.nodes.empty())
     return "Fettle does not repair planned work. To do: finish it, or start a node.";
-  if (subject.nodes.empty() && is_gap_planned(state, outage.service))
-    return "A planned restart of its only node is under way.";
   return !subject.nodes.empty() || outage.resolved_at ? "" : advice_without_fault(state, outage);
 }
 
