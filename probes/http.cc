@@ -36,6 +36,10 @@ class HttpProbe final : public Probe {
 
  private:
   void judge(const io::HttpAnswer& answer) {
+    // llama.cpp polls a kept connection 100 times a second. That can take more CPU time than an
+    // idle engine may use, so its hang would count as a spin.
+    const auto server = answer.headers.find("server");
+    asker_.connection().set_keep(server == answer.headers.end() || server->second != "llama.cpp");
     const int status = answer.status;
     Look read = read_response(answer, options_);
     core::Values& readings = read.readings;

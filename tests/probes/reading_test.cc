@@ -33,6 +33,17 @@ TEST_F(Asking, AnHttpProbeReadsOffJsonAndHeadersWhatItIsTold) {
   EXPECT_EQ(judged(seen, "state == 'loading'"), Outcome::BadBody);
 }
 
+TEST_F(Asking, AnHttpProbeKeepsNoConnectionToLlamaCpp) {
+  for (const std::string name : {"llama.cpp", "uvicorn"}) {
+    const std::string response = http(kBody, "200 OK", "Server: " + name + "\r\n");
+    BadServer server(answers(std::vector(4, response)));
+    auto probe =
+        make({.name = "live", .kind = "http"}, {"chat-a", {"127.0.0.1", server.port()}}, context_);
+    for (int i = 0; i < 4; ++i) EXPECT_EQ(look(**probe).outcome, Outcome::Pass);
+    EXPECT_EQ(server.connections(), name == "uvicorn" ? 1 : 3);
+  }
+}
+
 TEST_F(Asking, AnAnswerThatLacksWhatIsToBeReadIsAFailureThatSaysSo) {
   const std::vector<std::pair<std::string, std::string>> cases{
       {http(R"({"status":"ready"})", "200 OK", "X-Build: 7\r\n"),
