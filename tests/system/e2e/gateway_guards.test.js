@@ -6,8 +6,8 @@ const { describe } = require('node:test');
 const { CHAT, story } = require('../../support/js/gateway_site.js');
 const { WAIT_MS } = require('../../support/js/scripted_server.js');
 
-// Of gateway/rules/bounds.h, the times a little shorter.
 const MANY = 1000;
+// Of gateway/rules/bounds.h, the times a little shorter.
 const RESCUES_AT_ONCE = 8;
 const RESCUES_DOUBLE_MS = 240;
 
