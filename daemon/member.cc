@@ -397,7 +397,7 @@ void Member::look_for(std::uint64_t digest, std::function<void()> then) {
 /// In a group `fettle apply` takes the spec files: there a reload would change nothing.
 void Member::look_at_files() {
   if (next_look_ == nullptr) next_look_ = std::make_unique<io::Timer>(work_loop_);
-  next_look_->start_repeating(kLookEvery, [this] {
+  next_look_->start_ticking(kLookEvery, [this] {
     look_at_certificates();
     struct Look {
       Texts now;

@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/detect/health_path.h"
 #include "probes/registry.h"
 
 namespace fettle::probes {
@@ -37,6 +38,18 @@ bool calls_for_canary(const core::AgreementHints& before, const core::AgreementH
     return std::tie(hints.enforced, hints.generation, hints.round, hints.depth_round);
   };
   return essence(before) != essence(now);
+}
+
+/// Many probes at one moment would be a burst, and any other interval would be stretched.
+bool allow_rest(const std::vector<core::Watch>& watches) {
+  constexpr std::size_t kFewNodes = 8;
+  const auto keeps_interval = [](const core::ProbeSpec& probe) {
+    return probe.from == core::From::Director ||
+           probe.interval % Scheduler::kRestingStep == core::Duration{0};
+  };
+  return watches.size() <= kFewNodes && std::ranges::all_of(watches, [&](const core::Watch& watch) {
+           return std::ranges::all_of(watch.probes, keeps_interval);
+         });
 }
 
 }  // namespace
@@ -81,10 +94,7 @@ std::vector<std::string> Scheduler::watch(const std::vector<core::Watch>& watche
     records_.resize(probes_.size());
     if (sends_canary(*watch))
       records_[target->id] = context_.memory->join(watch->service, watch->node);
-    probes_[target->id]->set_on_alarm([this, node = watch->node] {
-      times_.alarm(node, now());
-      arm();
-    });
+    probes_[target->id]->set_on_alarm([this, node = watch->node] { alarm(node); });
   }
   auto before = std::exchange(agreement_, {});
   for (const core::Watch& watch : watches) {
@@ -96,31 +106,47 @@ std::vector<std::string> Scheduler::watch(const std::vector<core::Watch>& watche
       times_.hurry(watch.node, core::LookTimes::kCanaryGap, now());
     }
   }
+  may_rest_ = allow_rest(watches);
+  stir();
   arm();
   return problems;
 }
 
 void Scheduler::hurry(const std::string& node, core::Duration gap, core::Question which) {
   times_.hurry(node, gap, now(), which);
+  stir(gap);
   arm();
 }
 
 void Scheduler::alarm(const std::string& node) {
   times_.alarm(node, now());
+  stir(kRestingStep);
+  arm();
+}
+
+void Scheduler::stir(core::Duration lasts) {
+  const core::Time at = io::Loop::now();
+  rests_from_ = std::max(rests_from_, at + lasts);
+  if (rested_until_ <= at) return;
+  rested_until_ = at;
   arm();
 }
 
 void Scheduler::arm() {
-  const core::Time due = times_.due();
+  core::Time due = times_.due();
   if (due == core::kNever) return timer_.stop();
-  timer_.start(due - io::Loop::now(), [this] { run_due(); });
+  const core::Time at = io::Loop::now();
+  if (may_rest_ && due > std::max(at, rests_from_))
+    due = rested_until_ = io::rounded_up(due, kRestingStep);
+  timer_.start(due - at, [this] { run_due(); });
 }
 
 void Scheduler::run_due() {
   const core::LookTimes::Now began = now();
   const core::LookTimes::Looks looks = times_.begin(began);
   counts_.missed += looks.missed;
-  for (const auto& [target, late] : looks.begin) {
+  for (const auto& [target, overdue] : looks.begin) {
+    const core::Duration late = std::clamp(began.at - rested_until_, core::Duration{0}, overdue);
     counts_.late.observe(late);
     if (late >= std::min(kLate, target->spec.interval)) ++counts_.too_late;
     probes_[target->id]->look(target->spec.timeout, [this, target, at = began.at](Look look) {
@@ -163,6 +189,10 @@ void Scheduler::finished(const Target& target, core::Time began, Look look) {
       .broken_stream = look.broken_stream,
       .ends = look.ends};
   const core::Judgement judgement = on_sample_(sample);
+  const bool failed = !core::is_fine(judgement.seen) && judgement.seen != core::Outcome::Nothing;
+  if (failed || judgement.confirm ||
+      judgement.speed_check.gauges_every > core::Duration{0})
+    stir();
   if (is_interruption(judgement.seen, target.spec.from)) {
     context_.memory->interrupt(services_[target.id], target.node);
   }

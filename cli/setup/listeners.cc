@@ -106,6 +106,7 @@ std::map<std::string, core::Address> parse_listening(std::string_view table) {
   constexpr std::size_t kLocal = 1, kState = 3, kInode = 9;
   std::map<std::string, core::Address> sockets;
   for (const std::string& line : split(table, "\n")) {
+    if (!line.contains(" 0A ")) continue;  // a busy host has thousands of other rows
     const Words row = split(line, " ");
     if (row.size() <= kInode || row[kState] != "0A") continue;
     if (const auto address = kernel_address(row[kLocal])) sockets[row[kInode]] = *address;

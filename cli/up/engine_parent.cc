@@ -50,7 +50,7 @@ constexpr core::Duration kLeftoversEndWithin = std::chrono::seconds(10);
 constexpr core::Duration kStopIsSlowAfter = std::chrono::seconds(15);
 constexpr core::Duration kTrackerEndsWithin = std::chrono::seconds(5);
 constexpr core::Duration kFailedTrialStopsWithin = std::chrono::seconds(5);
-constexpr core::Duration kTrialCheckEvery = std::chrono::milliseconds(500);
+constexpr core::Duration kTrialCheckEvery = std::chrono::seconds(1);
 constexpr core::Duration kSweepEvery = std::chrono::milliseconds(100);
 
 /// Runs between fork and exec, so it allocates nothing. `failure` is printed if exec fails.
@@ -126,12 +126,12 @@ class EngineParent {
   Status run() {
     FETTLE_CHECK(output_.open());
     FETTLE_CHECK(open_socket());
-    socket_check_.start_repeating(std::chrono::seconds(1), [this] {
+    socket_check_.start_ticking(std::chrono::seconds(1), [this] {
       if (then_ != Then::Exit && access(paths_.engine_socket().c_str(), F_OK) != 0 &&
           is_private(paths_.folder))
         std::ignore = open_socket();
     });
-    trial_check_.start_repeating(kTrialCheckEvery, [this] {
+    trial_check_.start_ticking(kTrialCheckEvery, [this] {
       follow_trial();
       if (!shared_.served || shared_.trial.was_started_last())
         memory_kills_.sampled(io::Loop::now(), io::read_memory_counts(""), {}, 0);

@@ -14,6 +14,8 @@ namespace fettle::cli::up {
 namespace {
 
 constexpr core::Duration kPollEvery = std::chrono::milliseconds(250);
+constexpr core::Duration kRestingPollEvery = std::chrono::seconds(2);
+constexpr core::Duration kRestsAfter = std::chrono::seconds(15);
 constexpr core::Duration kGatewayFrozenAfter = std::chrono::seconds(10);
 constexpr core::Duration kFettledFrozenAfter = std::chrono::seconds(30);
 constexpr core::Duration kListensWithin = std::chrono::seconds(60);
@@ -52,6 +54,7 @@ RunningMember::RunningMember(io::Loop& loop, const Settings& settings, const Pro
                [this](std::string_view line) { return take_survey(line); }),
       reports_(loop, paths_.gateway_socket(), gateway::kOrderBytesMax,
                [this](std::string_view line) { return take_report(line); }) {
+  reports_.set_on_closed([this] { stir(); });
   if (!is_verbose_ && !settings.command.empty()) engine_.emplace(settings.service());
 }
 
@@ -62,10 +65,10 @@ Child::Events RunningMember::child_events() {
 void RunningMember::use_files(std::vector<std::string> services) {
   services_ = std::move(services);
   reload_due_ = has_started();
+  stir();
   if (has_started()) return;
   // After the crash of an earlier session, no failure here may end the engine.
   phase_ = SharedState::get().watched.exchange(true) ? Phase::Serving : Phase::Starting;
-  poll_.start_repeating(kPollEvery, [this] { poll(); });
   if (has_gateway_) {
     // Its ports stay open through its crash, and clients wait for the next process.
     gateway_.pass(io::make_socket_queue(), io::kSocketQueueVariable);
@@ -80,10 +83,21 @@ void RunningMember::renew() {
   std::ignore = fettled_.signal(SIGKILL);
   began_ = to_string(io::Loop::wall_now());
   feed_.rewind();
+  stir();
+}
+
+void RunningMember::stir() {
+  if (rests()) poll_.start_repeating(kPollEvery, [this] { poll(); });
+  quick_polls_ = kRestsAfter / kPollEvery;
 }
 
 /// It counts polls and not time, so that a pause of this process or of the host ends nothing.
 void RunningMember::poll() {
+  if (!serves() || gateway_silent_ > 0 || fettled_silent_ > 0) {
+    stir();
+  } else if (!rests() && --quick_polls_ == 0) {
+    poll_.start_ticking(kRestingPollEvery, [this] { poll(); });
+  }
   if (std::cmp_equal(++polls_, kListensWithin / kPollEvery) && phase_ == Phase::Starting) {
     return events_.on_started(
         fail(Code::Timeout, (has_gateway_ ? "The gateway" : "fettled") +
@@ -103,7 +117,8 @@ void RunningMember::poll() {
 
 void RunningMember::end_if_frozen(const Child& child, int& silent_polls, const std::string& socket,
                                   core::Duration after) const {
-  silent_polls = serves() && child.runs() ? silent_polls + 1 : 0;
+  const int step = rests() ? static_cast<int>(kRestingPollEvery / kPollEvery) : 1;
+  silent_polls = serves() && child.runs() ? silent_polls + step : 0;
   if (silent_polls < after / kPollEvery) return;
   silent_polls = 0;
   // Without the folder it could not be asked, and no other could start.
@@ -115,6 +130,7 @@ void RunningMember::end_if_frozen(const Child& child, int& silent_polls, const s
 
 void RunningMember::take_events(const std::vector<nlohmann::ordered_json>& events) {
   fettled_silent_ = 0;
+  if (!events.empty()) stir();
   if (phase_ == Phase::Starting) begin_serving("");
   // SIGHUP would end a fettled that has only just started. This one has responded.
   if (reload_due_ && fettled_.signal(SIGHUP)) reload_due_ = false;
@@ -203,6 +219,7 @@ bool RunningMember::take_report(std::string_view line) {
   gateway::RescueReport counted = *rescue;
   if (engine_) counted.server.clear();
   rescues_.add(counted);
+  stir();
   return true;
 }
 
@@ -211,6 +228,7 @@ void RunningMember::note_rescues() {
 }
 
 void RunningMember::take_end(const std::string& how) {
+  stir();
   if (phase_ == Phase::Serving) return note(how + ". Starting it again.");
   if (phase_ == Phase::Starting) return events_.on_started(fail(Code::Io, how));
   note_rescues();

@@ -48,9 +48,12 @@ class RunningMember {
   enum class Phase : std::uint8_t { New, Starting, Serving, Stopping };
 
   Child::Events child_events();
+  /// Something has happened, so the polls are quick for a while.
+  void stir();
   void poll();
   void end_if_frozen(const Child& child, int& silent_polls, const std::string& socket,
                      core::Duration after) const;
+  [[nodiscard]] bool rests() const { return quick_polls_ == 0; }
   void take_events(const std::vector<nlohmann::ordered_json>& events);
   bool take_survey(std::string_view line);
   void note_differences(const gateway::ServiceConfig& service);
@@ -75,7 +78,8 @@ class RunningMember {
   std::set<std::string> proven_;                            // services whose proof has a result
   std::map<std::string, std::vector<std::string>> differences_;  // of models, by service
   std::size_t polls_ = 0;
-  int gateway_silent_ = 0, fettled_silent_ = 0;  // polls since each last responded
+  int quick_polls_ = 0;                          // that are left
+  int gateway_silent_ = 0, fettled_silent_ = 0;  // since each last responded, in quick polls
   Phase phase_ = Phase::New;
   bool reload_due_ = false;
   RescueTally rescues_;

@@ -68,7 +68,7 @@ class Session {
     } else {
       follow_engine();
     }
-    check_files_.start_repeating(kCheckFilesEvery, [this] { check_files(); });
+    check_files_.start_ticking(kCheckFilesEvery, [this] { check_files(); });
     loop_.run();
     return result_;
   }

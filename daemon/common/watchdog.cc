@@ -38,13 +38,13 @@ Watchdog::Watchdog(io::Loop& group, io::Loop& work, std::function<std::string()>
       group_timer_(group),
       work_timer_(work),
       feeding_(io::Loop::now()) {
-  group_timer_.start_repeating(every_, [this] { group_moved(); });
-  work_timer_.start_repeating(every_, [this] { work_moved(); });
+  group_timer_.start_ticking(every_, [this] { group_moved(); });
+  work_timer_.start_ticking(every_, [this] { work_moved(); });
   group.post([this] { group_moved(); });
   work.post([this] { work_moved(); });
   if (interval_.count() > 0) {
     silence_timer_ = std::make_unique<io::Timer>(loop_);
-    silence_timer_->start_repeating(every_, [this] { look_for_silence(); });
+    silence_timer_->start_ticking(every_, [this] { look_for_silence(); });
   }
   thread_ = std::thread([this] {
     io::name_thread("fettle-watchdog");

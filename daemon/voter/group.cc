@@ -25,7 +25,6 @@ Group::Group(io::Loop& loop, io::Loop& work, io::Worker& disk, store::GroupStore
       alarm_(loop),
       sweeper_(loop),
       watches_pause_(loop) {
-  loop.measure_lag();
   if (voter_.config().alone || !voter_.config().stores) return;
   links_ = std::make_unique<Links>(loop, std::move(tls), link_events());
 }
@@ -53,12 +52,20 @@ Status Group::start(const std::optional<io::SockAddress>& listen) {
     links_->connect_all();
   }
   tell_watches();
-  constexpr core::Duration kTickEvery = std::chrono::milliseconds(250);
-  sweeper_.start_repeating(kTickEvery, [this] { sweep(); });
+  set_resting(false);
   return {};
 }
 
+void Group::set_resting(bool rests) {
+  constexpr core::Duration kTickEvery = std::chrono::milliseconds(250);
+  if (std::exchange(rests_, rests) == rests && sweeper_.active()) return;
+  sweeper_.start_ticking(rests ? std::chrono::seconds(1) : kTickEvery, [this] { sweep(); });
+}
+
 void Group::sweep() {
+  constexpr core::Duration kRestsAfter = std::chrono::seconds(3);
+  set_resting(voter_.leads_alone() && (links_ == nullptr || links_->agents().empty()) &&
+              now() - apply_began_ >= kRestsAfter);
   voter_.tend_health(loop_.lag(), writer_.take_slowest_save(voter_.patience()));
   voter_.tick();
   restore_alerts_if_due();
@@ -106,6 +113,7 @@ void Group::at_end_of_turn(std::function<void()> task) {
 
 void Group::set_alarm(core::Time at) {
   if (!voter_.config().stores) return;  // or an only voter would elect itself
+  if (at == core::kNever) return alarm_.stop();
   alarm_.start(at - now(), [this] { voter_.on_alarm(); });
 }
 
@@ -166,6 +174,7 @@ void Group::agent_reads(const std::string& agent, const wire::ReadState& asked) 
 void Group::before_apply() {
   worked_before_ = io::thread_worked();
   apply_began_ = now();
+  if (rests_) set_resting(false);
 }
 
 void Group::applied(const group::AppliedEntry& news) {

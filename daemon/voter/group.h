@@ -82,6 +82,8 @@ class Group final : public GroupSide, private group::Host {
   void rights_changed() override;
   void step_is_done() override;
 
+  /// A member without peers or agents sweeps less often while its log stands still.
+  void set_resting(bool rests);
   void sweep();
   void restore_alerts_if_due();
   void tell_watches();
@@ -118,6 +120,7 @@ class Group final : public GroupSide, private group::Host {
   Windows windows_;  // asked by a leader
   io::Timer alarm_;
   io::Timer sweeper_;
+  bool rests_ = false;
   core::Time restore_alerts_at_;
 
   bool watches_owed_ = false;    // the work loop's table is not the newest

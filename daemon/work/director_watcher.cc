@@ -28,6 +28,11 @@ bool ends_outage(const std::map<std::string, core::ServerView>& servers,
   return some_are_out && one_recovered;
 }
 
+/// The next regular poll. It comes with the loop's other work of each second.
+core::Time next_second(core::Time now) {
+  return io::rounded_up(now + std::chrono::milliseconds(2), DirectorWatcher::kEvery);
+}
+
 }  // namespace
 
 DirectorWatcher::DirectorWatcher(directors::DirectorContext context, Watches watches, Report report)
@@ -73,7 +78,7 @@ void DirectorWatcher::ask() {
 void DirectorWatcher::arm() {
   if (asking_) return;
   const core::Time now = io::Loop::now();
-  core::Time due = now + kEvery;
+  core::Time due = next_second(now);
   for (const auto& [service, watched] : watched_) {
     if (!watched.looking) due = std::min(due, watched.next());
   }
@@ -223,7 +228,7 @@ void DirectorWatcher::look_at(const std::string& service, Watched& watched, Inde
   const bool closely = watched.watch.closely || watched.requests.suspects() || awaited;
   const bool requests = watched.requests.needs_requests(now) && watched.requests_due <= now;
   watched.looking = true;
-  watched.due = now + (closely ? kCloselyEvery : kEvery);
+  watched.due = closely ? now + kCloselyEvery : next_second(now);
   watched.director->survey(
       requests, kLookTimeout,
       [this, service, applied, now, requests,
@@ -281,9 +286,10 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   view.seen = applied;
   view.hung = watched.offers.reports();
   view.deaths = watched.deaths.reports(io::Loop::now());
+  if (!survey || watched.requests.has_traffic(began)) on_traffic_();
   call_probes(watched);
   // The extra polls for diversions need no report, unless they bring news for the group.
-  const bool extra = began - watched.reported_at < kEvery && watched.watch.diverts &&
+  const bool extra = next_second(began) == next_second(watched.reported_at) && watched.watch.diverts &&
                      !watched.watch.closely && !watched.requests.suspects() &&
                      !watched.requests.is_diverting() && watched.watch.diverted.empty() &&
                      view.servers == watched.reported;
@@ -341,6 +347,7 @@ core::UserRequests::Log DirectorWatcher::read_log(Watched& watched, const std::s
 }
 
 void DirectorWatcher::take_request(Watched& watched, const core::EndedRequest& request) {
+  on_traffic_();
   watched.deaths.heard(request, io::Loop::now());
   if (watched.requests.heard(request, io::Loop::now())) hasten(watched);
   call_probes(watched);

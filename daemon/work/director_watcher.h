@@ -59,6 +59,8 @@ class DirectorWatcher {
   void only_look() { context_.only_reads = true; }
   /// `listener` gets each look that succeeded.
   void on_look(Looked listener) { looked_ = std::move(listener); }
+  /// `listener` is called while a load balancer has traffic, or cannot be polled.
+  void on_traffic(std::function<void()> listener) { on_traffic_ = std::move(listener); }
   /// Carries out diversions by `diverter`, which outlives it, and asks for probes by `hurry`.
   using Hurry =
       std::function<void(const std::string& node, core::Duration gap, core::Question which)>;
@@ -147,6 +149,7 @@ class DirectorWatcher {
   Watches watches_;
   Report report_;
   Looked looked_;
+  std::function<void()> on_traffic_ = [] {};
   Diverter* diverter_ = nullptr;
   std::shared_ptr<core::WorkRecords> records_ = std::make_shared<core::WorkRecords>();
   TrafficWatcher* traffic_ = nullptr;

@@ -26,7 +26,6 @@ Observer::Observer(io::Loop& loop, std::uint64_t starts, Report report, Probed p
                   .records = asks.records},
                  [this](const core::Sample& sample) { return take(sample); }),
       teller_(loop) {
-  loop.measure_lag();
   teller_.start_repeating(kTellAllEvery, [this] {
     tell_all();
     save_if_due();

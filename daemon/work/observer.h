@@ -48,6 +48,8 @@ class Observer {
     scheduler_.hurry(node, gap, which);
   }
   void alarm(const std::string& node) { scheduler_.alarm(node); }
+  /// See probes::Scheduler::stir().
+  void stir() { scheduler_.stir(); }
   void use(io::Resolver::LocalHosts hosts) { resolver_.use(std::move(hosts)); }
   probes::ProbeContext& probe_context() { return scheduler_.context(); }
   /// The nodes and services that are slow, and the nodes on this host that might not start again.

@@ -33,7 +33,7 @@ void ReplicaReporter::watch(const std::vector<core::DirectorWatch>& watches) {
   }
   containers_ = host_.containers();
   subscription_ = containers_->subscribe([this] { report(); });
-  timer_.start_repeating(kEvery, [this] { report(); });
+  timer_.start_ticking(kEvery, [this] { report(); });
   report();
 }
 

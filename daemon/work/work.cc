@@ -129,6 +129,7 @@ Work::Work(io::Loop& loop, io::Worker& disk, io::Worker& parser, store::HostStor
            },
        .was_reset = [this](const auto& uuids) { host_.shared<probes::Gpus>()->resume(uuids); }});
   directors_.on_look(std::bind_front(&HeldFile::looked, &held_));
+  directors_.on_traffic(std::bind_front(&Observer::stir, &observer_));
   directors_.write_to(records_);
   directors_.keep_uptime_in(config_.data_dir);
   directors_.inform(traffic_);
@@ -235,7 +236,7 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     data_disk_.measure();
     send_report();
   });
-  judging_.start_repeating(std::chrono::seconds(1), [this] {
+  judging_.start_ticking(std::chrono::seconds(1), [this] {
     const bool outage_news = outages_.judge(io::Loop::now());
     const core::MemberReport before = std::exchange(findings_, observer_.report());
     triggers_.tick();
@@ -251,7 +252,7 @@ Status Work::start(GroupSide& group, const api::ServerConfig& api) {
     ask_for_needs(
         [this](const auto& needs) { open_alerts_.resolve(needs.receivers, config_.self); });
   });
-  telling_time_.start_repeating(kLogTimeEvery, [this] {
+  telling_time_.start_ticking(kLogTimeEvery, [this] {
     group_->applied([this](Index, core::Time now) { log_time_ = now; });
   });
   return {};

@@ -77,9 +77,8 @@ std::string Adapter::corrected_usage(std::string_view usage, std::int64_t spent)
 
 std::string_view Adapter::format_in(const AskedFor& /*asked*/) const { return {}; }
 
-std::optional<std::string> Adapter::with_answer(const AskedFor& /*asked*/,
-                                                const Written& /*written*/,
-                                                const method::Words& /*words*/) const {
+std::optional<Edits> Adapter::with_answer(const AskedFor& /*asked*/, const Written& /*written*/,
+                                          const method::Words& /*words*/) const {
   return std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "gateway/formats/edits.h"
 #include "gateway/formats/event.h"
 #include "gateway/formats/json_spans.h"
 #include "gateway/formats/method.h"
@@ -90,10 +91,10 @@ class Adapter {
   [[nodiscard]] virtual bool is_aborted(std::string_view response) const;
   /// The JSON that constrains the output of a request; empty: there is none.
   [[nodiscard]] virtual std::string_view format_in(const AskedFor& asked) const;
-  /// The request with the begun answer at its end. Nothing: it has no place for that.
-  [[nodiscard]] virtual std::optional<std::string> with_answer(const AskedFor& asked,
-                                                               const Written& written,
-                                                               const method::Words& words) const;
+  /// What puts the begun answer at the end of the request. Nothing: it has no place for that.
+  [[nodiscard]] virtual std::optional<Edits> with_answer(const AskedFor& asked,
+                                                         const Written& written,
+                                                         const method::Words& words) const;
   /// Null: the events pass as they are.
   [[nodiscard]] virtual std::unique_ptr<Splice> splice(const Joint& joint) const;
   [[nodiscard]] virtual std::string closing(Framing framing, const Transcript& transcript,

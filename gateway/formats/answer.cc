@@ -50,7 +50,7 @@ bool Answer::ends_too_early(const EventParts& last) const {
   if (!broke_off_ || transcript_.counts.ended) return false;
   if (adapter_.api == Api::Messages) return transcript_.counts.finishes == 0;
   if (last.used_budget) return false;
-  const auto budget = AskedFor(adapter_.dialect, body_).budget();
+  const auto budget = read(body_).budget();
   return !budget ||
          std::max(adapter_.usage_in(last.usage).output, transcript_.counts.tokens) < *budget;
 }
@@ -150,7 +150,7 @@ std::optional<std::string> Answer::closing_events(std::string_view body) const {
   const Transcript::Counts& counts = sent();
   if (counts.ended) return "";
   if (!adapter_.is_continuable()) return std::nullopt;
-  const AskedFor asked(adapter_.dialect, body);
+  const AskedFor& asked = read(body);
   const bool has_finished = counts.finishes >= asked.choices();
   const bool has_used_budget = !counts.opaque && !counts.between_blocks && asked.choices() == 1 &&
                                asked.budget() && counts.tokens >= *asked.budget();
@@ -162,13 +162,20 @@ std::optional<std::string> Answer::closing_events(std::string_view body) const {
 
 std::expected<Answer::Rest, NoRest> Answer::rest(std::string_view body,
                                                  const Continuation& continuation) const {
-  auto plan = plan_rest(adapter_, body, committed(), continuation);
-  if (!plan) return std::unexpected(plan.error());
-  return Rest{std::move(plan->body)};
+  return plan(body, continuation).transform([](const RestPlan& found) {
+    return Rest{found.edits.transform(&Edits::applied)};
+  });
 }
 
-bool Answer::may_have_rest(std::string_view body, const Continuation& continuation) const {
-  return may_plan_rest(adapter_, body, committed(), continuation);
+std::expected<RestPlan, NoRest> Answer::plan(std::string_view body,
+                                             const Continuation& continuation) const {
+  return plan_rest(adapter_, read(body), committed(), continuation);
+}
+
+const AskedFor& Answer::read(std::string_view body) const {
+  const bool is_read = asked_ && body.data() == body_.data() && asked_->body.data() == body.data();
+  if (!is_read) asked_ = std::make_unique<AskedFor>(adapter_.dialect, body);
+  return *asked_;
 }
 
 void Answer::switch_to(std::string_view body, const Continuation& continuation) {
@@ -176,17 +183,16 @@ void Answer::switch_to(std::string_view body, const Continuation& continuation) 
   broke_off_ = false;
   const bool held_a_call = hold() == Hold::Call;
   buffer_.drop(transcript_);
-  auto plan = plan_rest(adapter_, body, transcript_, continuation);
+  auto plan = plan_rest(adapter_, read(body), transcript_, continuation);
   if (!plan || (!sent().has_tokens && !sent().is_open)) return;
-  const bool continues = plan->body.has_value();
+  const bool continues = plan->edits.has_value();
   const std::int64_t spent = plan->spent;
   const std::string text = transcript_.written().text;
   call_is_due_ = (call_is_due_ || held_a_call) && continues && !text.empty();
   transcript_.next_attempt(!continues);
-  switched_ = std::make_unique<Switched>(
-      Seam(std::move(*plan), text),
-      ending_for(AskedFor(adapter_.dialect, body), transcript_, Ending::Why::Stop), nullptr,
-      continues && !text.empty());
+  switched_ = std::make_unique<Switched>(Seam(std::move(*plan), text),
+                                         ending_for(read(body), transcript_, Ending::Why::Stop),
+                                         nullptr, continues && !text.empty());
   switched_->splice = adapter_.splice({framing_, transcript_, switched_->seam, spent, continues});
   if (!switched_->splice) switched_.reset();
 }
@@ -197,7 +203,7 @@ std::string Answer::error_event(std::string_view code, std::string_view message)
 
 std::size_t Answer::kept_bytes() const {
   return transcript_.kept_bytes() + buffer_.kept_bytes() + joined_.capacity() +
-         (switched_ ? switched_->seam.kept_bytes() : 0);
+         (switched_ ? switched_->seam.kept_bytes() : 0) + (asked_ ? asked_->kept_bytes() : 0);
 }
 
 core::TextKind Answer::text_kind() const {

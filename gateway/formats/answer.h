@@ -83,8 +83,9 @@ class Answer {
   /// What asks for the rest of the answer. It is valid until the client gets more tokens.
   [[nodiscard]] std::expected<Rest, NoRest> rest(std::string_view body,
                                                  const Continuation& continuation) const;
-  /// False: rest() would fail. It reads `body` once, and writes no request.
-  [[nodiscard]] bool may_have_rest(std::string_view body, const Continuation& continuation) const;
+  /// The same without a copy of the request.
+  [[nodiscard]] std::expected<RestPlan, NoRest> plan(std::string_view body,
+                                                     const Continuation& continuation) const;
   /// Drops the held events.
   /// The events from now on are those of an attempt that was made by rest(), with the same
   /// arguments. take() needs all of them, also the Idle ones until now and those after Last.
@@ -102,10 +103,13 @@ class Answer {
   void accept(std::string_view event, const EventParts& parts, std::string& out);
   EventIs take_after_switch(std::string_view event, const EventParts& parts, std::string& out);
   [[nodiscard]] Transcript committed() const;
+  /// The constructor's `body` is read only once.
+  [[nodiscard]] const AskedFor& read(std::string_view body) const;
 
   const Adapter& adapter_;
   Framing framing_;
   std::string_view body_;
+  mutable std::unique_ptr<AskedFor> asked_;  // the result of read()
   bool has_tokens_ = false;
   bool broke_off_ = false;    // the newest call, or the message
   bool call_is_due_ = false;  // a call followed the client's text, and was dropped

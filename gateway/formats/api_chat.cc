@@ -93,14 +93,14 @@ class ChatAdapter final : public Adapter {
     return asked["response_format"];
   }
 
-  std::optional<std::string> with_answer(const AskedFor& asked, const Written& written,
-                                         const method::Words& words) const override {
+  std::optional<Edits> with_answer(const AskedFor& asked, const Written& written,
+                                   const method::Words& words) const override {
     if (api == Api::Chat) return with_unfinished_message(asked, written, words);
     std::string_view prompt = asked["prompt"];
     if (prompt.starts_with('[')) prompt = spans::last_item(prompt);
     if (!prompt.starts_with('"')) return std::nullopt;
-    return spans::spliced(asked.body, prompt.substr(prompt.size() - 1),
-                          spans::quote(written.text).substr(1));
+    return Edits(asked.body)
+        .replace(prompt.substr(prompt.size() - 1), spans::quote(written.text).substr(1));
   }
 
   std::unique_ptr<Splice> splice(const Joint& joint) const override {

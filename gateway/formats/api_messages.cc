@@ -93,19 +93,18 @@ class MessagesAdapter final : public Adapter {
                                       : spans::member(asked["output_config"], "format");
   }
 
-  std::optional<std::string> with_answer(const AskedFor& asked, const Written& written,
-                                         const method::Words& /*words*/) const override {
-    const std::string_view last = spans::last_item(asked["messages"]);
-    if (!last.starts_with('{') || spans::member(last, "role") == R"("assistant")")
-      return std::nullopt;
+  std::optional<Edits> with_answer(const AskedFor& asked, const Written& written,
+                                   const method::Words& /*words*/) const override {
+    const AskedFor::LastItem& last = asked.last_item("messages");
+    if (!last.whole.starts_with('{') || last.role == R"("assistant")") return std::nullopt;
     std::string content = spans::quote(written.text);
     if (!written.reasoning.empty()) {
       content = spans::filled(
           R"([{"type":"thinking","thinking":$,"signature":""}$])", spans::quote(written.reasoning),
           written.text.empty() ? "" : spans::filled(R"(,{"type":"text","text":$})", content));
     }
-    return spans::spliced(asked.body, last.substr(last.size()),
-                          spans::filled(R"(,{"role":"assistant","content":$})", content));
+    return Edits(asked.body)
+        .insert_after(last.whole, spans::filled(R"(,{"role":"assistant","content":$})", content));
   }
 
   std::unique_ptr<Splice> splice(const Joint& joint) const override {

@@ -47,11 +47,11 @@ class OllamaAdapter final : public Adapter {
   std::string_view format_in(const AskedFor& asked) const override { return asked["format"]; }
 
   /// Ollama would drop messages until the rest fits its context, and keep only the begun answer.
-  std::optional<std::string> with_answer(const AskedFor& asked, const Written& written,
-                                         const method::Words& words) const override {
-    const auto request = with_unfinished_message(asked, written, words);
-    if (!request) return std::nullopt;
-    return spans::with_member(*request, "truncate", "false");
+  std::optional<Edits> with_answer(const AskedFor& asked, const Written& written,
+                                   const method::Words& words) const override {
+    auto edits = with_unfinished_message(asked, written, words);
+    if (edits) asked.set(*edits, "truncate", "false");
+    return edits;
   }
 
   std::unique_ptr<Splice> splice(const Joint& joint) const override {

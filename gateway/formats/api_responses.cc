@@ -207,8 +207,8 @@ class ResponsesAdapter final : public Adapter {
   }
 
   /// vLLM continues a last item by its status.
-  std::optional<std::string> with_answer(const AskedFor& asked, const Written& written,
-                                         const method::Words& words) const override {
+  std::optional<Edits> with_answer(const AskedFor& asked, const Written& written,
+                                   const method::Words& words) const override {
     std::string items;
     if (!written.reasoning.empty()) {
       items = spans::filled(R"(,{"type":"reasoning","id":"rs_0","summary":[],$)"
@@ -227,15 +227,16 @@ class ResponsesAdapter final : public Adapter {
     }
     const std::string_view input = asked["input"];
     if (input.starts_with('"')) {
-      return spans::spliced(asked.body, input,
-                            spans::filled(R"([{"role":"user","content":$}$])", input, items));
+      return Edits(asked.body)
+          .replace(input.substr(0, 0), R"([{"role":"user","content":)")
+          .insert_after(input, "}" + items + "]");
     }
-    const std::string_view last = spans::last_item(input);
-    const BlockKind kind = item_kind(spans::member(last, "type"));
-    const bool is_the_models = spans::member(last, "role") == R"("assistant")" ||
-                               kind == BlockKind::Reasoning || kind == BlockKind::Call;
-    if (!last.starts_with('{') || is_the_models) return std::nullopt;
-    return spans::spliced(asked.body, last.substr(last.size()), items);
+    const AskedFor::LastItem& last = asked.last_item("input");
+    const BlockKind kind = item_kind(last.type);
+    const bool is_the_models =
+        last.role == R"("assistant")" || kind == BlockKind::Reasoning || kind == BlockKind::Call;
+    if (!last.whole.starts_with('{') || is_the_models) return std::nullopt;
+    return Edits(asked.body).insert_after(last.whole, items);
   }
 
   std::unique_ptr<Splice> splice(const Joint& joint) const override {

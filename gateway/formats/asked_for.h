@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "gateway/formats/adapter.h"
+#include "gateway/formats/edits.h"
 #include "gateway/formats/json_spans.h"
 
 namespace fettle::gateway {
@@ -27,6 +28,7 @@ class AskedFor {
       if (!too_many_) members_[std::string(key)] = scan.value();
     });
     failed_ = scan.failed();
+    if (!members_.empty() && !failed_) before_end_ = {scan.position() - 1, 0};
   }
 
   [[nodiscard]] bool is_readable() const { return !failed_ && !too_many_; }
@@ -56,6 +58,46 @@ class AskedFor {
   }
   [[nodiscard]] std::string_view stops() const { return option(or_else(dialect_.stop, "stop")); }
 
+  /// The last item of the conversation. Empty: there is none.
+  struct LastItem {
+    std::string_view whole;
+    std::string_view role;
+    std::string_view type;
+    std::string_view content;
+  };
+  /// `list`: the member that holds the conversation. It is the same in each call, and read once.
+  [[nodiscard]] const LastItem& last_item(std::string_view list) const {
+    if (last_) return *last_;
+    LastItem& last = last_.emplace();
+    spans::Scanner scan((*this)[list]);
+    scan.items([&] {
+      const char* const begin = scan.position();
+      last = {};
+      scan.members([&](std::string_view key) {
+        if (key == "role") last.role = scan.value();
+        if (key == "type") last.type = scan.value();
+        if (key == "content") last.content = scan.value();
+      });
+      last.whole = {begin, scan.position()};
+    });
+    if (scan.failed()) last = {};
+    return last;
+  }
+  /// Replaces the value of a member of the request, or adds the member.
+  void set(Edits& edits, std::string_view key, std::string_view value) const {
+    if (const std::string_view old = (*this)[key]; !old.empty()) {
+      edits.replace(old, std::string(value));
+    } else if (before_end_.data() != nullptr) {
+      edits.replace(before_end_, spans::filled(",$:$", spans::quote(key), value));
+    }
+  }
+  [[nodiscard]] std::size_t kept_bytes() const {
+    constexpr std::size_t kMemberBytes = 96;
+    std::size_t bytes = 0;
+    for (const auto& [key, value] : members_) bytes += kMemberBytes + key.size();
+    return bytes;
+  }
+
   const std::string_view body;
 
  private:
@@ -63,6 +105,7 @@ class AskedFor {
 
   [[nodiscard]] std::int64_t prompts() const {
     std::int64_t count = 0;
+    if (!(*this)["prompt"].starts_with('[')) return 1;
     spans::Scanner scan((*this)["prompt"]);
     scan.items([&] { count += spans::integer_of(scan.value()) ? 0 : 1; });
     return std::clamp<std::int64_t>(count, 1, 1024);
@@ -70,6 +113,8 @@ class AskedFor {
 
   const Dialect& dialect_;
   std::map<std::string, std::string_view, std::less<>> members_;
+  std::string_view before_end_;  // empty, at the closing brace; null: no member can be added
+  mutable std::optional<LastItem> last_;
   bool failed_ = false;
   bool too_many_ = false;
 };

@@ -50,13 +50,13 @@ bool keep_new_text(std::string& delta, std::string_view text_key, const EventPar
   return !text.empty() || !reasoning.empty();
 }
 
-std::optional<std::string> with_unfinished_message(const AskedFor& asked, const Written& written,
-                                                   const method::Words& words) {
+std::optional<Edits> with_unfinished_message(const AskedFor& asked, const Written& written,
+                                             const method::Words& words) {
   const std::string_view text = written.text;
-  const std::string_view last = spans::last_item(asked["messages"]);
-  if (!last.starts_with('{')) return std::nullopt;
+  const AskedFor::LastItem& last = asked.last_item("messages");
+  if (!last.whole.starts_with('{')) return std::nullopt;
   const bool was_unfinished =
-      spans::text_of(spans::member(last, "role")) == "assistant" &&
+      spans::text_of(last.role) == "assistant" &&
       (!words.contains(method::kFlags) || asked.has("continue_final_message"));
   if (!was_unfinished) {
     if (asked["add_generation_prompt"] == "false") return std::nullopt;
@@ -65,9 +65,9 @@ std::optional<std::string> with_unfinished_message(const AskedFor& asked, const 
       message.insert(message.size() - 1, spans::filled(R"(,"$":$)", written.reasoning_key,
                                                        spans::quote(written.reasoning)));
     }
-    return spans::spliced(asked.body, last.substr(last.size()), message);
+    return Edits(asked.body).insert_after(last.whole, message);
   }
-  const std::string_view content = spans::member(last, "content");
+  const std::string_view content = last.content;
   if (!content.starts_with('"') || !written.reasoning.empty()) return std::nullopt;
   // An engine that trims wrote its text after the trimmed message. One that echoes sent both.
   const std::string begun = spans::text_of(content);
@@ -77,7 +77,7 @@ std::optional<std::string> with_unfinished_message(const AskedFor& asked, const 
     if (!text.starts_with(without_trailing_blanks(begun))) return std::nullopt;
     whole.clear();
   }
-  return spans::spliced(asked.body, content, spans::quote(whole.append(text)));
+  return Edits(asked.body).replace(content, spans::quote(whole.append(text)));
 }
 
 }  // namespace fettle::gateway

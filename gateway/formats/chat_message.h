@@ -22,7 +22,7 @@ bool keep_new_text(std::string& delta, std::string_view text_key, const EventPar
                    Seam& seam);
 
 /// As Adapter::with_answer().
-std::optional<std::string> with_unfinished_message(const AskedFor& asked, const Written& written,
-                                                   const method::Words& words);
+std::optional<Edits> with_unfinished_message(const AskedFor& asked, const Written& written,
+                                             const method::Words& words);
 
 }  // namespace fettle::gateway

@@ -247,33 +247,18 @@ std::string_view last_item(std::string_view array) {
 
 std::string spliced(std::string_view whole, std::string_view part, std::string_view replacement) {
   const auto begin = static_cast<std::size_t>(part.data() - whole.data());
-  constexpr std::size_t kRoomForMembers = 128;  // so that set_member() need not copy a large body
   std::string out;
-  out.reserve(whole.size() - part.size() + replacement.size() + kRoomForMembers);
+  out.reserve(whole.size() - part.size() + replacement.size());
   out.append(whole.substr(0, begin)).append(replacement).append(whole.substr(begin + part.size()));
   return out;
 }
 
-void set_member(std::string& whole, std::string_view object, std::string_view key,
-                std::string_view value) {
-  const auto offset_of = [&](const char* at) {
-    return static_cast<std::size_t>(at - whole.data());
-  };
-  if (const auto old = member(object, key); !old.empty()) {
-    whole.replace(offset_of(old.data()), old.size(), value);
-    return;
-  }
-  const std::string_view braces = Scanner(object).value();
-  if (!braces.starts_with('{')) return;
-  std::string added = is_set(braces) ? "," : "";
-  added.append(quote(key)).append(":").append(value);
-  whole.insert(offset_of(&braces.back()), added);
-}
-
 std::string with_member(std::string_view object, std::string_view key, std::string_view value) {
-  std::string changed(object);
-  set_member(changed, changed, key, value);
-  return changed;
+  if (const auto old = member(object, key); !old.empty()) return spliced(object, old, value);
+  const std::string_view braces = Scanner(object).value();
+  if (!braces.starts_with('{')) return std::string(object);
+  return spliced(object, braces.substr(braces.size() - 1, 0),
+                 filled(is_set(braces) ? ",$:$" : "$:$", quote(key), value));
 }
 
 std::string without_member(std::string_view object, std::string_view key) {

@@ -99,9 +99,6 @@ std::string filled(std::string_view form, const Values&... values) {
 std::string spliced(std::string_view whole, std::string_view part, std::string_view replacement);
 /// Replaces the member's value, or adds the member. What is no object stays as it is.
 std::string with_member(std::string_view object, std::string_view key, std::string_view value);
-/// The same in place. `object` is a part of `whole`, or all of it.
-void set_member(std::string& whole, std::string_view object, std::string_view key,
-                std::string_view value);
 std::string without_member(std::string_view object, std::string_view key);
 
 }  // namespace fettle::gateway::spans

@@ -150,8 +150,8 @@ class ApiProof {
   /// The response to a request that continues `written`.
   const Sample* response_after(const Question& asked, const Written& written, std::int64_t tokens) {
     const std::string body = asked.with_budget(tokens);
-    return response_to(
-        continuing(adapter_of(api_), AskedFor(dialect_, body), written, method_).value_or(body));
+    const auto edits = continuing(adapter_of(api_), AskedFor(dialect_, body), written, method_);
+    return response_to(edits ? edits->applied() : body);
   }
 
   const Sample* response_to(std::string body) {

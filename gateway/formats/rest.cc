@@ -155,9 +155,12 @@ std::int64_t most_tokens_in(std::string_view text) {
 bool may_be_truncated(const method::Words& words, const AskedFor& asked, const Written& written) {
   constexpr std::int64_t kTemplateTokens = 256;
   const auto context = fact_in(words, method::kContext);
-  return context && most_tokens_in(asked.body) + most_tokens_in(written.text) +
-                            most_tokens_in(written.reasoning) + kTemplateTokens >
-                        *context;
+  if (!context) return false;
+  // So much of a body is enough to fill the context.
+  const std::string_view body = asked.body.substr(0, 3 * static_cast<std::size_t>(*context));
+  return most_tokens_in(body) + most_tokens_in(written.text) + most_tokens_in(written.reasoning) +
+             kTemplateTokens >
+         *context;
 }
 
 /// Nothing: it is not known.
@@ -166,20 +169,14 @@ std::optional<std::int64_t> default_budget(const method::Words& words, std::int6
   return spent > kOpenAiDefaultBudget ? std::optional<std::int64_t>(0) : std::nullopt;
 }
 
-std::string with_budget_left(std::string request, const Dialect& dialect, const AskedFor& asked,
-                             std::int64_t spent) {
+void lessen_budget(Edits& edits, const AskedFor& asked, std::int64_t spent) {
   const auto lessen = [&](std::string_view key, std::int64_t least) {
-    const std::int64_t tokens = spans::integer_of(asked.option(key)).value_or(0);
-    if (tokens <= 0) return;
-    const std::string left = std::to_string(std::max(tokens - spent, least));
-    const std::string_view object = dialect.options.empty()
-                                        ? std::string_view(request)
-                                        : spans::member(request, dialect.options);
-    if (!object.empty()) spans::set_member(request, object, key, left);
+    const std::string_view old = asked.option(key);
+    const std::int64_t tokens = spans::integer_of(old).value_or(0);
+    if (tokens > 0) edits.replace(old, std::to_string(std::max(tokens - spent, least)));
   };
   for (const std::string_view key : kBudgetKeys) lessen(key, 1);
   lessen("min_tokens", 0);
-  return request;
 }
 
 bool is_past_rescue(const Transcript::Counts& counts) {
@@ -219,10 +216,9 @@ std::expected<const method::Words*, NoRest> method_for(const Adapter& adapter,
   return words;
 }
 
-std::expected<RestPlan, NoRest> plan_continuation(const Adapter& adapter, std::string_view body,
+std::expected<RestPlan, NoRest> plan_continuation(const Adapter& adapter, const AskedFor& asked,
                                                   const Transcript& sent, Written written,
                                                   const Continuation& continuation) {
-  const AskedFor asked(adapter.dialect, body);
   const auto found = method_for(adapter, asked, sent, written, continuation);
   if (!found) return std::unexpected(found.error());
   const method::Words* const words = *found;
@@ -232,8 +228,8 @@ std::expected<RestPlan, NoRest> plan_continuation(const Adapter& adapter, std::s
     plan.blanks = written.text.substr(length);
     written.text.resize(length);
   }
-  auto request = continuing(adapter, asked, written, *words);
-  if (!request) return std::unexpected(NoRest::NotContinuable);
+  plan.edits = continuing(adapter, asked, written, *words);
+  if (!plan.edits) return std::unexpected(NoRest::NotContinuable);
   if (words->contains(method::kEchoes)) {
     plan.echo = written.text;
     plan.reasoning_echo = written.reasoning;
@@ -242,13 +238,13 @@ std::expected<RestPlan, NoRest> plan_continuation(const Adapter& adapter, std::s
   const std::int64_t spent =
       sent.counts.tokens - (plan.blanks.empty() ? 0 : sent.counts.blank_tokens);
   plan.spent = spent;
-  plan.body = with_budget_left(std::move(*request), adapter.dialect, asked, spent);
+  lessen_budget(*plan.edits, asked, spent);
   if (adapter.api == Api::Completions && asked["max_tokens"].empty() && !asked.budget()) {
     const auto budget = default_budget(*words, spent);
     if (!budget) return std::unexpected(NoRest::Unproven);
     if (*budget > 0 && *budget >= spent) {
       const std::int64_t left = std::max<std::int64_t>(*budget - spent, 1);
-      spans::set_member(*plan.body, *plan.body, "max_tokens", std::to_string(left));
+      asked.set(*plan.edits, "max_tokens", std::to_string(left));
     }
   }
   return plan;
@@ -274,35 +270,26 @@ bool begins_with_blank(std::string_view text) {
   return without_trailing_blanks(text.substr(0, 1)).empty();
 }
 
-std::optional<std::string> continuing(const Adapter& adapter, const AskedFor& asked,
-                                      const Written& written, const method::Words& words) {
-  auto request = adapter.with_answer(asked, written, words);
-  if (!request || !words.contains(method::kFlags) || !adapter.dialect.takes_flags) return request;
-  spans::set_member(*request, *request, "continue_final_message", "true");
-  spans::set_member(*request, *request, "add_generation_prompt", "false");
-  return request;
+std::optional<Edits> continuing(const Adapter& adapter, const AskedFor& asked,
+                                const Written& written, const method::Words& words) {
+  auto edits = adapter.with_answer(asked, written, words);
+  if (!edits || !words.contains(method::kFlags) || !adapter.dialect.takes_flags) return edits;
+  asked.set(*edits, "continue_final_message", "true");
+  asked.set(*edits, "add_generation_prompt", "false");
+  return edits;
 }
 
-bool may_plan_rest(const Adapter& adapter, std::string_view body, const Transcript& sent,
-                   const Continuation& continuation) {
-  if (is_past_rescue(sent.counts)) return false;
-  const Written written = sent.written();
-  return may_begin_anew(adapter.api, written) ||
-         method_for(adapter, AskedFor(adapter.dialect, body), sent, written, continuation)
-             .has_value();
-}
-
-std::expected<RestPlan, NoRest> plan_rest(const Adapter& adapter, std::string_view body,
+std::expected<RestPlan, NoRest> plan_rest(const Adapter& adapter, const AskedFor& asked,
                                           const Transcript& sent,
                                           const Continuation& continuation) {
   if (is_past_rescue(sent.counts)) return std::unexpected(NoRest::NotContinuable);
   Written written = sent.written();
   if (!may_begin_anew(adapter.api, written)) {
-    return plan_continuation(adapter, body, sent, std::move(written), continuation);
+    return plan_continuation(adapter, asked, sent, std::move(written), continuation);
   }
   if (written.text.empty() && !without_trailing_blanks(written.reasoning).empty() &&
       sent.blocks.back().kind == BlockKind::Reasoning) {
-    if (auto plan = plan_continuation(adapter, body, sent, written, continuation)) return plan;
+    if (auto plan = plan_continuation(adapter, asked, sent, written, continuation)) return plan;
   }
   return RestPlan{.blanks = std::move(written.text)};
 }

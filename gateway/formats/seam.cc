@@ -11,7 +11,7 @@ Seam::Seam(RestPlan plan, std::string_view sent)
       blanks_{std::move(plan.blanks)} {
   // A text that repeats itself may rightly go on as it began.
   constexpr std::size_t kBeginningBytes = 32;
-  if (plan.body && sent.size() >= kBeginningBytes &&
+  if (plan.edits && sent.size() >= kBeginningBytes &&
       sent.rfind(sent.substr(0, kBeginningBytes / 2)) == 0) {
     beginning_ = sent.substr(0, kBeginningBytes);
   }

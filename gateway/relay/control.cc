@@ -84,6 +84,7 @@ void Control::serve(const std::shared_ptr<Connection>& connection) {
       continue;
     }
     connection->busy = true;
+    send_reports();  // or the counters of a survey would be ahead of them
     handle_(std::move(order), [this, weak = std::weak_ptr(connection)](const std::string& reply) {
       const auto open = weak.lock();
       if (!open || !open->stream.open()) return;
@@ -111,19 +112,28 @@ void Control::pass_on(const Order& order) {
 }
 
 void Control::report(const Report& report) {
-  if (std::ranges::any_of(connections_, &Connection::follows)) add_reports(to_line(report));
+  if (std::ranges::none_of(connections_, &Connection::follows)) return;
+  const auto* attempt = std::get_if<AttemptReport>(&report);
+  add_reports(to_line(report),
+              attempt != nullptr && attempt->end == AttemptEnd::Whole && !attempt->looks_wrong);
 }
 
-void Control::add_reports(std::string_view lines) {
-  if (reports_.empty()) loop_.before_waiting([this] { send_reports(); });
+void Control::add_reports(std::string_view lines, bool may_wait) {
   reports_ += lines;
+  if ((may_wait && report_pause_.active()) || std::exchange(sends_reports_, true)) return;
+  loop_.before_waiting([this] {
+    sends_reports_ = false;
+    send_reports();
+  });
 }
 
 void Control::send_reports() {
+  if (reports_.empty()) return;
   for (const auto& connection : connections_) {
     if (connection->follows) connection->stream.write(reports_);
   }
   reports_.clear();
+  report_pause_.start(kReportPause, [this] { send_reports(); });
 }
 
 }  // namespace fettle::gateway

@@ -9,6 +9,7 @@
 #include "gateway/relay/descriptor_budget.h"
 #include "gateway/rules/ports.h"
 #include "io/loop/descriptor.h"
+#include "io/loop/timer.h"
 #include "io/net/listener.h"
 
 namespace fettle::gateway {
@@ -28,13 +29,17 @@ class Control final : public Pinned {
       : loop_(loop),
         descriptors_(descriptors),
         handle_(std::move(handle)),
-        list_(std::move(list)) {}
+        list_(std::move(list)),
+        report_pause_(loop) {}
 
   /// Conflict: another gateway has that socket.
   Status listen(const std::string& path);
   /// Closes the socket and all its connections.
   void close();
+  /// A follower wakes up for each write. So the report of an attempt that went well waits until
+  /// kReportPause after the previous write, or until another report or a reply leaves.
   void report(const Report& report);
+  static constexpr Duration kReportPause = std::chrono::milliseconds(20);
   /// To the older processes.
   void pass_on(const Order& order);
 
@@ -47,7 +52,7 @@ class Control final : public Pinned {
   void accept(uv_stream_t* listener);
   void serve(const std::shared_ptr<Connection>& connection);
   void follow(Connection& connection, const Follow& order);
-  void add_reports(std::string_view lines);
+  void add_reports(std::string_view lines, bool may_wait = false);
   void send_reports();
 
   io::Loop& loop_;
@@ -57,7 +62,9 @@ class Control final : public Pinned {
   io::Descriptor lock_;
   std::unique_ptr<io::Listener> listener_;
   std::list<std::shared_ptr<Connection>> connections_;
-  std::string reports_;  // of this turn of the loop
+  std::string reports_;         // that are not sent yet
+  bool sends_reports_ = false;  // at the end of this turn
+  io::Timer report_pause_;
 };
 
 }  // namespace fettle::gateway

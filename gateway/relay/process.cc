@@ -15,6 +15,8 @@ namespace {
 constexpr Duration kIdleAfterUpgrade = std::chrono::seconds(5);
 /// For the errors of the last requests to reach their clients.
 constexpr Duration kLastWordsFor = std::chrono::milliseconds(300);
+/// Between two ticks at rest, if nothing else wakes the loop.
+constexpr Duration kRestingTick = std::chrono::seconds(2);
 
 bool changes_list(const Order& order) {
   return std::holds_alternative<Configure>(order) || std::holds_alternative<KeepOnly>(order) ||
@@ -74,6 +76,7 @@ Status Process::run() {
   }
   front_.follow_services();
   ticks_.start_repeating(kTick, [this] { tick(); });
+  loop_.at_end_of_each_turn([this] { end_turn(); });
   log_line("version " + options_.version + " takes orders at " + options_.socket);
   io::notify_manager("READY=1");
   while (true) {
@@ -255,6 +258,22 @@ void Process::follow_newer() {
   newer_.open(line);
 }
 
+bool Process::is_at_rest() const {
+  return phase_ == Phase::Serving && older_.empty() && services_.is_at_rest();
+}
+
+/// At rest the ticks need no wake-ups of their own: fettled's polls come often enough.
+void Process::end_turn() {
+  if (!rests_) return;
+  if (!is_at_rest()) {
+    rests_ = false;
+    ticks_.start_repeating(kTick, [this] { tick(); });
+  } else if (io::Loop::now() + kTick >= next_second_) {
+    next_second_ = {};
+    tick();
+  }
+}
+
 void Process::tick() {
   const Time now = io::Loop::now();
   const bool ends = phase_ == Phase::Older || phase_ == Phase::Stopping;
@@ -276,6 +295,9 @@ void Process::tick() {
   }
   const bool is_done = !front_.has_clients() && older_.empty();
   if (ends && (is_done || now - kLastWordsFor >= stops_at_)) loop_.stop();
+  if (!is_at_rest()) return;
+  rests_ = true;
+  ticks_.start_repeating(kRestingTick, [this] { tick(); });
 }
 
 }  // namespace fettle::gateway

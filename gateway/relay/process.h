@@ -59,6 +59,8 @@ class Process final : public Pinned {
   void adopt(const Follow& order);
   void stop(Duration within);
   void tick();
+  [[nodiscard]] bool is_at_rest() const;
+  void end_turn();
 
   ProcessOptions options_;
   std::string id_;
@@ -85,6 +87,7 @@ class Process final : public Pinned {
   bool after_crash_ = false;          // as in Reply
   Time stops_at_ = core::kNever;
   Time next_second_;
+  bool rests_ = false;  // `ticks_` has its long interval
 };
 
 }  // namespace fettle::gateway

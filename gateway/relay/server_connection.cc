@@ -113,6 +113,22 @@ void ServerConnection::send(std::string_view body, bool last) {
   if (!spent_) count_memory();
 }
 
+void ServerConnection::send_whole(std::string_view body) {
+  if (body.size() <= kBacklogBytes || chunked_) return send(body, true);
+  send("", true);
+  if (spent_) return;
+  lent_ = body;
+  write_lent();
+}
+
+void ServerConnection::write_lent() {
+  while (!lent_.empty() && unsent_.empty() && stream_.backlog() < kBacklogBytes) {
+    const std::string_view part = lent_.substr(0, kBacklogBytes);
+    lent_.remove_prefix(part.size());
+    stream_.write(part);
+  }
+}
+
 void ServerConnection::write(std::string_view bytes) {
   while (!bytes.empty() && !spent_) {
     const std::string_view part = bytes.substr(0, kBacklogBytes);
@@ -130,12 +146,13 @@ void ServerConnection::written() {
     stream_.write(unsent_.front());
     unsent_bytes_ -= unsent_.front().size();
   }
+  write_lent();
   count_memory();
   if (events_ != nullptr && backlog() <= kBacklogBytes) events_->caught_up();
 }
 
 void ServerConnection::count_memory() {
-  kept_.set(kServerConnectionBytes + (has_tls_ ? kTlsBytes : 0) + backlog());
+  kept_.set(kServerConnectionBytes + (has_tls_ ? kTlsBytes : 0) + backlog() - lent_.size());
 }
 
 bool ServerConnection::release(bool wanted) {
@@ -155,6 +172,7 @@ void ServerConnection::drop() {
   share_.reset();
   unsent_.clear();
   unsent_bytes_ = 0;
+  lent_ = {};
   kept_.set(0);
 }
 

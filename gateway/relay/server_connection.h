@@ -27,12 +27,16 @@ class ServerConnection final : private HttpReader::Events {
   void begin(const RequestHead& head, const std::string& host, std::optional<std::uint64_t> length,
              ServerEvents& events);
   void send(std::string_view body, bool last);
+  /// As ServerPort::send_whole().
+  void send_whole(std::string_view body);
   /// No event follows. False: it is closed, since it cannot carry another request or is not
   /// `wanted`. That close is a reset, which leaves no port in TIME_WAIT.
   bool release(bool wanted);
 
   [[nodiscard]] bool is_open() const { return !spent_ && stream_.open(); }
-  [[nodiscard]] std::size_t backlog() const { return stream_.backlog() + unsent_bytes_; }
+  [[nodiscard]] std::size_t backlog() const {
+    return stream_.backlog() + unsent_bytes_ + lent_.size();
+  }
   [[nodiscard]] Time made() const { return made_; }
   void hold_response(bool held) { stream_.hold_reading(held); }
   void redirect(ServerEvents& events) { events_ = &events; }
@@ -44,6 +48,7 @@ class ServerConnection final : private HttpReader::Events {
   void connect_to(const io::SockAddress& address, std::shared_ptr<io::TlsContext> tls);
   void fail_soon(const Error& error);
   void write(std::string_view bytes);
+  void write_lent();
   void written();
   void count_memory();
   void drop();
@@ -64,6 +69,7 @@ class ServerConnection final : private HttpReader::Events {
   /// What the stream has no room for yet, in parts, so that each is freed as it leaves.
   std::list<std::string> unsent_;
   std::size_t unsent_bytes_ = 0;
+  std::string_view lent_;  // the same of a body that its owner keeps
   bool has_tls_ = false;
   bool chunked_ = false;
   bool sent_ = false;

@@ -31,6 +31,7 @@ class ServerSide::Lease final : public ServerPort {
 
   [[nodiscard]] bool is_connected() const override { return connection_->is_open(); }
   void send(std::string_view body, bool last) override { connection_->send(body, last); }
+  void send_whole(std::string_view body) override { connection_->send_whole(body); }
   [[nodiscard]] std::size_t backlog() const override { return connection_->backlog(); }
   void hold_response(bool held) override { connection_->hold_response(held); }
   void redirect(ServerEvents& events) override { connection_->redirect(events); }

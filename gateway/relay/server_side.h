@@ -26,6 +26,7 @@ class ServerSide final : public Outside {
   [[nodiscard]] Time now() const override { return io::Loop::now(); }
   [[nodiscard]] core::WallTime wall_now() const override { return io::Loop::wall_now(); }
   void later(std::function<void()> task) override { loop_.before_waiting(std::move(task)); }
+  void in_next_turn(std::function<void()> task) override { loop_.post_always(std::move(task)); }
   std::unique_ptr<ServerPort> open(const ServerConfig& server, const RequestHead& head,
                                    std::optional<std::uint64_t> length, bool fresh,
                                    ServerEvents& events) override;

@@ -141,6 +141,7 @@ void Attempt::count_end(AttemptEnd how) {
 void Attempt::close(AttemptEnd how) {
   count_end(how);
   port.reset();
+  forget_sent_rest();
 }
 
 std::size_t Attempt::kept_bytes() const {
@@ -164,7 +165,14 @@ RunningAttempt Attempt::running(Time now) const {
 
 void Attempt::connected() { exchange_.connected(*this); }
 
-void Attempt::caught_up() { exchange_.server_caught_up(); }
+void Attempt::forget_sent_rest() {
+  if (rest && (!port || port->backlog() == 0)) rest.reset();
+}
+
+void Attempt::caught_up() {
+  forget_sent_rest();
+  exchange_.server_caught_up();
+}
 
 void Attempt::head(ResponseHead head) {
   response = std::move(head);

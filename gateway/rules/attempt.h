@@ -40,6 +40,8 @@ class Attempt final : public ServerEvents {
   void count_end(AttemptEnd how);
   /// The same, and no event follows.
   void close(AttemptEnd how);
+  /// Frees `rest` once the port no longer reads it.
+  void forget_sent_rest();
 
   /// It may still serve the request.
   [[nodiscard]] bool is_live() const { return port && !held_since; }

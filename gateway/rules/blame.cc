@@ -9,9 +9,8 @@ namespace fettle::gateway {
 namespace {
 
 /// A client makes up a new boundary each time that it sends a form.
-std::string without_boundary(std::string_view body, std::string_view content_type) {
-  const bool is_form = is_word(content_type.substr(0, content_type.find('/')), "multipart");
-  const std::string_view boundary = is_form ? body.substr(0, body.find("\r\n")) : "";
+std::string without_boundary(std::string_view body) {
+  const std::string_view boundary = body.substr(0, body.find("\r\n"));
   std::string same;
   constexpr std::size_t kBoundaryBytesMax = 72;  // RFC 2046, with its two dashes
   while (boundary.size() <= kBoundaryBytesMax && boundary.starts_with("--") &&
@@ -73,10 +72,13 @@ const Suspects::Key& Blame::key() {
   if (key_) return *key_;
   const std::string_view body = request_.body;
   const std::uint64_t length = request_.whole ? body.size() : request_.head.length.value_or(0);
-  const std::string same =
-      without_boundary(request_.whole ? body : body.substr(0, kAlwaysKeptBytes),
-                       value_of(request_.head.headers, "content-type"));
-  return key_.emplace(length, service_.outside().keyed_hash(same));
+  const std::string_view kept = request_.whole ? body : body.substr(0, kAlwaysKeptBytes);
+  const std::string_view type = value_of(request_.head.headers, "content-type");
+  const bool is_form = is_word(type.substr(0, type.find('/')), "multipart");
+  Outside& outside = service_.outside();
+  service_.note_work(kept.size());
+  return key_.emplace(
+      length, is_form ? outside.keyed_hash(without_boundary(kept)) : outside.keyed_hash(kept));
 }
 
 void Blame::count(Attempt& attempt, std::shared_ptr<const Fault> fault) {

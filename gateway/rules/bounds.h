@@ -17,6 +17,8 @@ inline constexpr core::Duration kTick = std::chrono::milliseconds(100);
 inline constexpr std::size_t kCalmTicks = 600;
 /// So many requests of a silent, slow or stalled server are checked at one tick.
 inline constexpr std::size_t kStrandedInOneTick = 128;
+/// After it has read, hashed or copied so much of kept bodies, a service lets the loop go round.
+inline constexpr std::size_t kBodyBytesInOneTurn = 4 * kMiB;
 
 // Clients.
 inline constexpr std::size_t kClientsMax = 20'000;  // connections; fewer if descriptors are short

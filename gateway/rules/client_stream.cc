@@ -81,9 +81,8 @@ bool ClientStream::must_release(const Attempt& present, Time now, bool may_run_a
   if (answer_->hold() == Hold::Run && silence >= kRunGapMax) return true;
   // Only while events come: half a call of a server that hangs is of no use to the client.
   if (present.moved_at - hold_began_ >= kHeldAtMost) return true;
-  hold_has_use_ =
-      hold_has_use_ ||
-      (may_run_again && answer_->may_have_rest(request_.body, service_.config()->continuation));
+  hold_has_use_ = hold_has_use_ ||
+                  (may_run_again && answer_->plan(request_.body, service_.config()->continuation));
   return !hold_has_use_;
 }
 
@@ -111,8 +110,9 @@ std::string_view ClientStream::sign_of_life() {
 
 std::optional<Lost> ClientStream::why_no_rest() {
   if (answer_ && !may_rest_anew_ && !no_rest_) {
-    const auto rest = answer_->rest(request_.body, service_.config()->continuation);
-    if (rest) may_rest_anew_ = !rest->body;
+    service_.note_work(request_.body.size());
+    const auto rest = answer_->plan(request_.body, service_.config()->continuation);
+    if (rest) may_rest_anew_ = !rest->edits;
     if (!rest) no_rest_ = rest.error() == NoRest::Unproven ? Lost::Unproven : Lost::NotContinuable;
   }
   if (may_rest_anew_ == false && !service_.pool.has_version(version_)) return Lost::NotContinuable;
@@ -133,6 +133,7 @@ void ClientStream::forget_rest() {
 
 std::optional<std::string> ClientStream::missing_end() {
   if (!answer_ || std::exchange(closing_asked_, true)) return std::nullopt;
+  service_.note_work(request_.body.size());
   return answer_->closing_events(request_.body);
 }
 

@@ -83,6 +83,7 @@ void Exchange::start(const Choice& choice) {
     troubled_at_ = *race_.waits_since();
   }
   if (rescue_) retaken_at_ = std::min(retaken_at_, now);
+  service_.note_work(request_.body.size());
   const bool is_copy = race_.has_live();
   state_ = State::Running;
   if (!is_copy) make_room(*choice.server);
@@ -107,9 +108,11 @@ void Exchange::make_room(const Server& server) {
 
 void Exchange::connected(Attempt& attempt) {
   race_.note_sent(attempt);
-  attempt.port->send(attempt.rest ? *attempt.rest : request_.body, !uploading_);
-  attempt.rest.reset();
-  if (request_.whole) return;
+  if (request_.whole) {
+    attempt.port->send_whole(attempt.rest ? *attempt.rest : request_.body);
+    return attempt.forget_sent_rest();
+  }
+  attempt.port->send(request_.body, !uploading_);
   request_.body = std::string();
   request_.body.shrink_to_fit();
   request_.kept.set(0);
@@ -217,6 +220,7 @@ void Exchange::review_held() {
   const Time now = service_.outside().now();
   for (std::size_t i = 0; i < race_.attempts().size();) {
     Attempt& attempt = *race_.attempts()[i];
+    if (attempt.held_since && service_.yields()) return;
     const auto cause = attempt.held_since ? race_.cause_of_held(attempt, now) : std::nullopt;
     if (cause) give_up(attempt, *cause);
     if (!cause) ++i;

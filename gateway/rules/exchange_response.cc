@@ -62,7 +62,7 @@ void Exchange::become_tunnel(Attempt& attempt) {
 bool Exchange::take_over(Attempt& attempt) {
   const bool has_rival = race_.has_lost_work() || race_.attempts().size() > 1;
   if (stream_.has_events() && has_rival &&
-      !stream_.answer()->rest(request_.body, attempt.config->continuation)) {
+      !stream_.answer()->plan(request_.body, attempt.config->continuation)) {
     give_up(attempt, Cause::Unfit);
     return false;
   }

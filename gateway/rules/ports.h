@@ -37,6 +37,8 @@ class ServerPort : public Pinned {
   [[nodiscard]] virtual bool is_connected() const = 0;
   /// Once it is connected. The head leaves with the first call.
   virtual void send(std::string_view body, bool last) = 0;
+  /// The same for a whole body, which the caller keeps for as long as backlog() is above zero.
+  virtual void send_whole(std::string_view body) { send(body, true); }
   /// Bytes that wait to be written.
   [[nodiscard]] virtual std::size_t backlog() const = 0;
   /// ServerEvents::caught_up() follows.
@@ -92,6 +94,8 @@ class Outside : public Pinned {
   [[nodiscard]] virtual core::WallTime wall_now() const { return {}; }
   /// Runs `task` when the events at hand are done.
   virtual void later(std::function<void()> task) = 0;
+  /// Runs `task` after the sockets that are ready have been served.
+  virtual void in_next_turn(std::function<void()> task) { later(std::move(task)); }
   /// `length` replaces that of `head`. `fresh`: on a new connection.
   virtual std::unique_ptr<ServerPort> open(const ServerConfig& server, const RequestHead& head,
                                            std::optional<std::uint64_t> length, bool fresh,

@@ -204,6 +204,11 @@ void Server::cannot_connect(const Break& why) {
   review(outside_.now());
 }
 
+bool Server::is_at_rest() const {
+  return !check_ && check_wanted_ <= checks_ended_ && health_ == Health::Responds && !exits_by_ &&
+         !fault_;
+}
+
 bool Server::needs_check(Time now) const {
   if (check_ || config.host.empty()) return false;
   const Duration ago = checks_begun_ == 0 ? Duration::max() : now - check_began_;

@@ -135,6 +135,8 @@ class Server final : public ServerEvents {
   std::shared_ptr<const Fault> left_in_silence(Time shows_by);
   /// Begins a check that is due, and ends one that takes too long.
   void tick(const std::string& health_path);
+  /// It has no fault, and no check runs or is due.
+  [[nodiscard]] bool is_at_rest() const;
 
   // From its attempts.
   /// `model`: nothing for a request that is no inference.

@@ -159,7 +159,26 @@ void Service::tick() {
   in_turn(exchanges_, next_calm_, (exchanges_.size() / kCalmTicks) + 1,
           [this](Exchange& one) { watch(one); });
   checked_ = true;
+  worked_bytes_ = 0;
   settle();
+}
+
+bool Service::is_at_rest() const {
+  return is_idle() && !is_maintained() && std::ranges::all_of(pool.servers, &Server::is_at_rest);
+}
+
+bool Service::yields() {
+  if (worked_bytes_ < kBodyBytesInOneTurn) return false;
+  if (std::exchange(has_yielded_, true)) return true;
+  outside_.in_next_turn([weak = weak_from_this()] {
+    if (const auto service = weak.lock()) {
+      service->worked_bytes_ = 0;
+      service->has_yielded_ = false;
+      service->checked_ = true;
+      service->wake();
+    }
+  });
+  return true;
 }
 
 void Service::wake() {
@@ -205,6 +224,7 @@ void Service::tick_exchanges(Time now) {
     }
   }
   for (const auto& [number, exchange] : std::vector(watched_.begin(), watched_.end())) {
+    if (yields()) return;
     exchange->tick(now);
     if (exchange->is_calm()) watched_.erase(number);
   }
@@ -225,7 +245,7 @@ void Service::sort_queue() {
 void Service::serve_queue(bool whole) {
   std::size_t stayed = 0;
   for (auto entry = queue_.begin(); entry != queue_.end();) {
-    if (stayed == kPassedOverMax && !whole) return;
+    if ((stayed == kPassedOverMax && !whole) || yields()) return;
     Exchange& exchange = *entry->second;
     const std::size_t behind = queue_.size() - stayed - 1;
     exchange.try_to_start(behind < Replay::kInLineMax);

@@ -41,6 +41,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   void count(RequestResult result, std::string_view reason);
   void tick();
   [[nodiscard]] bool is_idle() const { return exchanges_.empty(); }
+  /// No request is open and no server in doubt, so tick() need not come every kTick.
+  [[nodiscard]] bool is_at_rest() const;
   /// The gateway's host is in maintenance. That expires also without fettled.
   [[nodiscard]] bool is_maintained() const;
   /// A server's state has changed, so the queue is served when the events at hand are done.
@@ -52,6 +54,10 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::uint64_t next_attempt_id() { return ++attempt_ids_; }
   /// Empty. It is valid until the next call.
   std::string& scratch();
+  /// A pass over so many bytes of a body is being made.
+  void note_work(std::size_t bytes) { worked_bytes_ += bytes; }
+  /// True: enough of those were made for one turn. The next turn gives all watched requests a tick.
+  bool yields();
   void queue(Exchange& exchange);
   /// It gets each tick until it is calm.
   void watch(Exchange& exchange) { watched_.emplace(exchange.number, &exchange); }
@@ -94,6 +100,8 @@ class Service final : public Pinned, public std::enable_shared_from_this<Service
   std::map<Exchange::Place, std::shared_ptr<Exchange>> queue_;  // also some that have left it
   std::vector<std::shared_ptr<void>> discarded_;
   std::string scratch_;
+  std::size_t worked_bytes_ = 0;  // since the last tick or yield
+  bool has_yielded_ = false;
   bool woken_ = false;
   bool checked_ = false;  // a check has ended, or a suspicion has changed
 

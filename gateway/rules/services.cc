@@ -264,6 +264,11 @@ bool Services::is_idle() const {
          std::ranges::all_of(removed_, &Service::is_idle);
 }
 
+bool Services::is_at_rest() const {
+  return waiting_.empty() && removed_.empty() && departure.phase() == Departure::Phase::Stays &&
+         std::ranges::all_of(services_, [](const auto& one) { return one.second->is_at_rest(); });
+}
+
 void Services::adopt(std::string_view json) {
   const RequestRecord& record = requests_->adopt(json);
   const auto service = find(record.service);

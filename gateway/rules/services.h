@@ -43,6 +43,8 @@ class Services final : public Pinned {
   bool follow_maintenance(bool has_clients);
   void fail_all(Lost why);
   [[nodiscard]] bool is_idle() const;
+  /// Nothing waits for the next tick, so that may come seconds later.
+  [[nodiscard]] bool is_at_rest() const;
   [[nodiscard]] Kept kept() const { return Kept(memory_); }
   [[nodiscard]] MemoryBudget& memory() const { return *memory_; }
   [[nodiscard]] const std::shared_ptr<RequestList>& requests() const { return requests_; }

@@ -279,8 +279,12 @@ void Voter::carry_out(const core::Effect& effect, bool anew) {
   }
 }
 
+bool Voter::leads_alone() const {
+  return leads() && raft_.configuration().servers.size() == 1 && raft_.progress().empty();
+}
+
 void Voter::set_alarm() {
-  core::Time at{raft_.deadline().count()};
+  core::Time at = leads_alone() ? core::kNever : core::Time{raft_.deadline().count()};
   const core::Time wake = duties_.wake_at();
   if (wake != core::kNever) at = std::min(at, host_.now() + (wake - stamp()));
   host_.set_alarm(at);

@@ -43,6 +43,8 @@ class Voter {
   void saved(std::uint64_t batch);
   /// A leader whose loop or disk limps hands over (group/limping.h).
   void tend_health(core::Duration lag, std::optional<core::Duration> write);
+  /// It has no peer, so it sends no heartbeats and checks no quorum.
+  [[nodiscard]] bool leads_alone() const;
   core::Duration patience() const { return Limping::patience_of(timing().election_timeout); }
   /// As core::Duties::keep_windows() and keep_drills().
   void keep_calendar(const std::map<std::string, core::Duration>& windows,

@@ -230,7 +230,7 @@ class Gpus::Reader {
       announce();
     });
     be_patient();
-    timer_.start_repeating(kGpuTick, [this] { tick(); });
+    timer_.start_ticking(kGpuTick, [this] { tick(); });
     tick();
   }
 

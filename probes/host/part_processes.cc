@@ -28,6 +28,10 @@ constexpr core::Duration kAskGapMax = std::chrono::seconds(10);
 constexpr core::Duration kRuntimeRespondsWithin = std::chrono::milliseconds(50);
 /// A crash is shown at least so long, which is enough to try the port and to report it.
 constexpr core::Duration kCrashShowsFor = std::chrono::milliseconds(300);
+/// Processes that use this much CPU in a sample work; probes alone cause less.
+constexpr core::Duration kWorksFrom = std::chrono::milliseconds(20);
+/// After work, or a sign of an exit, the main process is polled closely for so long.
+constexpr core::Duration kCloselyFor = std::chrono::milliseconds(1500);
 
 ExitCause exit_cause(int wait_status) {
   if (wait_status == 0) return {};
@@ -69,7 +73,7 @@ bool is_in_own_namespace(const PartProcesses::Main& main, core::UnitKind kind) {
 /// Two threads for the host, so that reading a large unit never delays the news of an exit.
 struct PartProcesses::Pollers {
   explicit Pollers(HostContext& host)
-      : exits(host.loop(), "process-exits", kPollEvery),
+      : exits(host.loop(), "process-exits", kRestingPollEvery, kPollEvery),
         usage(host.loop(), "process-usage", kSampleEvery) {}
   io::Poller exits;
   io::Poller usage;
@@ -245,7 +249,7 @@ void PartProcesses::runtime_names(pid_t pid, const std::string& group, ExitCause
   if (state_.main && state_.main->group == group) cause_ = cause;
   if (state_.ended && cause_.kind > state_.ended->cause.kind)
     state_.ended->cause = state_.memory_kills.explain(cause_);
-  if (lives()) pollers_->exits.wake();  // only /proc decides that it has ended
+  if (lives()) pollers_->exits.hurry(kCloselyFor);  // only /proc decides that it has ended
   not_known(core::unit_in_words(unit_) + " has no main process");
 }
 
@@ -254,7 +258,7 @@ void PartProcesses::runtime_names(pid_t pid, const std::string& group, ExitCause
 bool PartProcesses::holds_successor() {
   if (!is_replaced_ || may_have_heir_) return false;
   if (!state_.ended) {
-    pollers_->exits.wake();
+    pollers_->exits.hurry(kCloselyFor);
     return true;
   }
   if (io::Loop::now() - state_.ended_at >= kCrashShowsFor) return false;
@@ -309,6 +313,7 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
           ends(now.first == Life::Gone, now.second, counts);
         });
       });
+  pollers_->exits.hurry(kCloselyFor);
   included_ = {};
   sample(group);
   changed_();
@@ -332,6 +337,7 @@ void PartProcesses::sample(io::ProcessGroup group) {
 }
 
 void PartProcesses::take_usage(const io::GroupUsage& usage) {
+  if (usage.cpu - state_.usage.cpu >= kWorksFrom) pollers_->exits.hurry(kCloselyFor);
   state_.usage = usage;
   state_.memory_kills.sampled(io::Loop::now(), usage.memory_counts, usage.workers,
                               usage.memory_bytes - usage.mapped_bytes);
@@ -367,7 +373,7 @@ void PartProcesses::ends(bool gone, int wait_status,
   if (cause.kind > state_.ended->cause.kind) state_.ended->cause = cause;
   if (counts) state_.memory_kills.ended(state_.ended_at, *counts);
   state_.ended->cause = state_.memory_kills.explain(state_.ended->cause);
-  if (gone) polling_.reset();
+  gone ? polling_.reset() : pollers_->exits.hurry(kCloselyFor);
   ask();
   changed_();
 }

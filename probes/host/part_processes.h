@@ -35,7 +35,10 @@ class WrappedContainer;
 
 class PartProcesses {
  public:
+  /// Its runtime tells of a process's end, but only /proc shows that the end has begun. That is
+  /// polled closely while the processes work, and else with each kRestingPollEvery.
   static constexpr core::Duration kPollEvery = std::chrono::milliseconds(20);
+  static constexpr core::Duration kRestingPollEvery = std::chrono::milliseconds(500);
   static constexpr core::Duration kSampleEvery = std::chrono::seconds(1);
   /// Details are also read unasked in one of so many samples, so that `doctor` knows the devices.
   static constexpr unsigned kDetailsEvery = 30;

@@ -2,7 +2,6 @@
 // each on one core? tests/bench/README.md has the method.
 'use strict';
 
-const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const { missingPeer } = require('../balancers/programs.js');
 const { figuresOf, judge, medianOf, tableOf } = require('./gateway/figures.js');
@@ -10,19 +9,23 @@ const { measureMemory } = require('./gateway/memory.js');
 const { PROXIES } = require('./gateway/proxies.js');
 const { runOnce } = require('./gateway/run.js');
 const { readOptions } = require('./lib/options.js');
+const { pin } = require('./lib/usage.js');
 
 /** Events a second in each stream, by the number of streams. No core relays 10,000 streams at a GPU's pace.
  * @type {Record<string, number>} */
 const RATES = { 400: 25, 1000: 1, 2000: 1, 5000: 1, 10000: 1 };
+/** The same with --steps. @type {Record<string, number>} */
+const STEP_RATES = { 400: 25, 1000: 15, 2000: 7, 5000: 3, 10000: 1 };
 const REQUESTS = 1000;
 const DIRECT_SECONDS = 2;
 const SPARE_FILES = 400;
-const USAGE = `usage: ./dev bench gateway [--only STREAMS,…] [--setups SETUP,…] [--seconds S] [--runs N] [--page] [--output text|json]
+const USAGE = `usage: ./dev bench gateway [--only STREAMS,…] [--setups SETUP,…] [--seconds S] [--runs N] [--steps] [--page] [--output text|json]
        ./dev bench gateway --memory REQUESTS
   --only STREAMS,…  ${Object.keys(RATES).join(', ')} (all)
   --setups SETUP,…  ${Object.keys(PROXIES).join(', ')} (those that are installed)
   --seconds S       measured time of each run (6)
   --runs N          runs of each size and set-up; each figure is their median (1)
+  --steps           all streams get their events together, as from the steps of an engine
   --page            the web UI's first page is open meanwhile
   --memory REQUESTS instead: whether memory stays bounded over so many requests, such as 1000000
   --output json     the last line of stdout is one JSON object with all figures`;
@@ -40,16 +43,7 @@ function take(values, whole) {
     if (problem) throw new Error(`--setups: ${problem}`);
   }
   const memory = values.memory === undefined ? 0 : whole('memory', 1000, 1e8);
-  return { setups, seconds: whole('seconds', 1, 600), page: Boolean(values.page), memory };
-}
-
-/** Moves this process to one core, and returns a command that executes a program on another. */
-function pin() {
-  const allowed = /^Cpus_allowed_list:\s*(\S+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '';
-  const [first, last] = [allowed.split(/\D/)[0], allowed.split(/\D/).at(-1) ?? ''];
-  if (first === last) throw new Error('this benchmark needs two cores');
-  execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', first, String(process.pid)]);
-  return ['taskset', '--cpu-list', last];
+  return { setups, seconds: whole('seconds', 1, 600), steps: Boolean(values.steps), page: Boolean(values.page), memory };
 }
 
 /** A stream takes two descriptors of the proxy, and two of the load. */
@@ -89,13 +83,15 @@ async function benchMemory({ memory, json }) {
 }
 
 async function main() {
-  const own = { setups: { type: 'string' }, seconds: { type: 'string', default: '6' }, page: { type: 'boolean' }, memory: { type: 'string' } };
+  const own = { setups: { type: 'string' }, seconds: { type: 'string', default: '6' }, steps: { type: 'boolean' }, page: { type: 'boolean' }, memory: { type: 'string' } };
   const options = /** @type {Options} */ (readOptions({ usage: USAGE, cases: RATES, own, take }));
   if (options.memory > 0) return benchMemory(options);
-  const [pinned, most, rows] = [pin(), streamsMax(), []];
+  const [pinned, most, rows] = [pin().pinned, streamsMax(), []];
   const sizes = Object.keys(RATES).filter((size) => options.cases.includes(size)).map(Number);
   for (const size of sizes) {
-    rows.push(await measure({ streams: Math.min(size, most), rate: RATES[size], seconds: options.seconds, requests: REQUESTS, page: options.page }, options, pinned));
+    const { seconds, steps, page } = options;
+    const rate = (steps ? STEP_RATES : RATES)[size];
+    rows.push(await measure({ streams: Math.min(size, most), rate, seconds, requests: REQUESTS, steps, page }, options, pinned));
   }
   const { missed, unchecked } = judge(rows);
   if (sizes.some((size) => size > most)) unchecked.push(`more than ${most} streams need a higher limit of open files (ulimit -n)`);
@@ -104,7 +100,7 @@ async function main() {
   for (const text of broken) console.log(`broken  ${text}`);
   for (const text of unchecked) console.log(`not checked  ${text}`);
   const ok = broken.length === 0;
-  if (options.json) console.log(JSON.stringify({ bench: 'gateway', settings: { runs: options.runs, seconds: options.seconds, page: options.page }, rows, ok, broken, unchecked }));
+  if (options.json) console.log(JSON.stringify({ bench: 'gateway', settings: { runs: options.runs, seconds: options.seconds, steps: options.steps, page: options.page }, rows, ok, broken, unchecked }));
   if (!ok) process.exitCode = 1;
 }
 

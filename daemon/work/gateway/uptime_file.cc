@@ -42,7 +42,7 @@ void UptimeFile::responded(core::WallTime started) {
   uptime_.responded(io::Loop::wall_now(), started);
   if (io::Loop::now() < due_) return;
   due_ = io::Loop::now() + kSaveEvery;
-  files_.submit(loop_, [path = path_, at = uptime_.served()] { set_modified_at(path, at); }, [] {});
+  files_.submit(loop_, [path = path_, at = uptime_.served()] { set_modified_at(path, at); }, {});
 }
 
 void UptimeFile::forget() {

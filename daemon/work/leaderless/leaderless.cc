@@ -24,7 +24,7 @@ Leaderless::Leaderless(io::Loop& loop, OpenAlertFile& sender, Performer& perform
                                  log::event(event);
                                }}) {
   file_.load_into(repair_);
-  timer_.start_repeating(kEvery, [this] { tick(); });
+  timer_.start_ticking(kEvery, [this] { tick(); });
 }
 
 void Leaderless::use(AgentFallback fallback) {

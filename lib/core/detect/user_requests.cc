@@ -39,9 +39,11 @@ bool UserRequests::needs_requests(Time now) const {
   return suspects() || ((rescues_ || is_busy(now)) && now - listed_ >= gap);
 }
 
-bool UserRequests::is_busy(Time now) const {
+bool UserRequests::is_busy(Time now) const { return counts_running_ && has_traffic(now); }
+
+bool UserRequests::has_traffic(Time now) const {
   constexpr Duration kIdleAfter = std::chrono::seconds(10);
-  return counts_running_ && busy_ && now - *busy_ < kIdleAfter;
+  return busy_ && now - *busy_ < kIdleAfter;
 }
 
 Time UserRequests::poll_due(Time began) const {

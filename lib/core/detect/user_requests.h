@@ -52,6 +52,8 @@ class UserRequests {
   bool probed(const Sample& sample, Outcome counted);
   /// Probes fail at a node, or its verdict is bad.
   bool suspects() const { return judge_.any_node(&JudgedNode::probes_fail); }
+  /// A request has run or ended in the last seconds.
+  bool has_traffic(Time now) const;
   /// The next poll should list the running requests.
   bool needs_requests(Time now) const;
   /// This host wants a node diverted.

@@ -33,7 +33,6 @@ Loop::~Loop() {
   before_waiting_.clear();
   knocks_.reset();
   turn_end_.reset();
-  lag_timer_.reset();
   wake_.reset();
   uv_run(&loop_, UV_RUN_DEFAULT);
   FETTLE_ASSERT_MSG(uv_loop_close(&loop_) == 0, "a handle outlived its owner");
@@ -89,6 +88,7 @@ void Loop::before_waiting(std::function<void()> task) {
 }
 
 void Loop::end_turn() noexcept {
+  if (each_turn_) each_turn_();
   while (!before_waiting_.empty()) {
     for (const auto& task : std::exchange(before_waiting_, {})) task();
   }
@@ -111,27 +111,13 @@ core::WallTime Loop::wall_now() {
   return core::WallTime{static_cast<std::int64_t>(at.tv_sec) * 1000 + at.tv_nsec / 1'000'000};
 }
 
-void Loop::measure_lag() {
-  constexpr auto kMs = std::chrono::duration_cast<std::chrono::milliseconds>(kLagInterval).count();
-  auto timer = std::make_unique<uv_timer_t>();
-  FETTLE_ASSERT(uv_timer_init(&loop_, timer.get()) == 0);
-  timer->data = this;
-  lag_due_ = now() + kLagInterval;
-  uv_timer_start(
-      timer.get(),
-      [](uv_timer_t* handle) {
-        auto* self = static_cast<Loop*>(handle->data);
-        if (self == nullptr) return;
-        const core::Time at = now();
-        const std::int64_t lag = std::max<std::int64_t>(0, (at - self->lag_due_).count());
-        self->lag_ns_.store(lag, std::memory_order_relaxed);
-        self->lag_max_ns_.store(std::max(lag, self->lag_max_ns_.load(std::memory_order_relaxed)),
-                                std::memory_order_relaxed);
-        self->lag_due_ = at + kLagInterval;
-      },
-      static_cast<std::uint64_t>(kMs), static_cast<std::uint64_t>(kMs));
-  uv_unref(as_handle(timer.get()));
-  lag_timer_ = Handle<uv_timer_t>(std::move(timer));
+void Loop::note_timer(core::Time due) {
+  const core::Time at = now();
+  const core::Duration late = std::max(at - due, core::Duration{0});
+  if (late < lag() && at - lag_seen_ < kLagLastsFor) return;
+  lag_seen_ = at;
+  lag_ns_.store(late.count(), std::memory_order_relaxed);
+  lag_max_ns_.store(std::max(late, lag_max()).count(), std::memory_order_relaxed);
 }
 
 }  // namespace fettle::io

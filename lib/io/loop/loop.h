@@ -51,15 +51,18 @@ class Loop {
   /// Wall clock, for people.
   static core::WallTime wall_now();
 
-  /// How late the loop's last regular check came, measured every kLagInterval. Any thread.
+  /// Runs `task` at the end of each turn from now on, before those of before_waiting().
+  void at_end_of_each_turn(std::function<void()> task) { each_turn_ = std::move(task); }
+
+  /// How late its newest timers have fired: the worst for kLagLastsFor. Any thread.
   core::Duration lag() const { return core::Duration{lag_ns_.load(std::memory_order_relaxed)}; }
-  /// The largest lag() since measure_lag(). Any thread.
+  /// The largest lag() so far. Any thread.
   core::Duration lag_max() const {
     return core::Duration{lag_max_ns_.load(std::memory_order_relaxed)};
   }
-  static constexpr core::Duration kLagInterval = std::chrono::milliseconds(100);
-  /// Starts measuring lag() (it keeps the loop awake ten times a second).
-  void measure_lag();
+  static constexpr core::Duration kLagLastsFor = std::chrono::milliseconds(100);
+  /// For Timer: one that was due then fires now.
+  void note_timer(core::Time due);
 
   struct Mailbox {
     std::size_t waiting = 0;  // messages posted and not yet run
@@ -80,11 +83,11 @@ class Loop {
 
   uv_loop_t loop_{};
   Handle<uv_async_t> wake_;
-  Handle<uv_timer_t> lag_timer_;
   Handle<uv_prepare_t> turn_end_;
   std::shared_ptr<Knocks> knocks_;  // one owner; a unique_ptr would need the complete type here
   std::vector<std::function<void()>> before_waiting_;
-  core::Time lag_due_;
+  std::function<void()> each_turn_;
+  core::Time lag_seen_;
   std::atomic<std::int64_t> lag_ns_{0};
   std::atomic<std::int64_t> lag_max_ns_{0};
   std::atomic<bool> stopping_{false};

@@ -1,5 +1,6 @@
 #include "io/loop/poller.h"
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
@@ -24,6 +25,8 @@ struct Poller::Shared {
   Loop* loop = nullptr;  // null: the poller is destroyed
   const char* name = "";
   core::Duration every{0};
+  core::Duration quickly{0};
+  core::Time hurries_until;
   std::mutex mutex;
   std::condition_variable changed;
   std::vector<std::shared_ptr<PolledTask>> tasks;
@@ -49,17 +52,18 @@ struct Poller::Shared {
       if (tasks.empty()) {
         changed.wait(lock, due);
       } else {
-        changed.wait_for(lock, every, due);
+        changed.wait_for(lock, Loop::now() < hurries_until ? quickly : every, due);
       }
     }
   }
 };
 
-Poller::Poller(Loop& loop, const char* name, core::Duration every)
+Poller::Poller(Loop& loop, const char* name, core::Duration every, core::Duration quickly)
     : shared_(std::make_shared<Shared>()) {
   shared_->loop = &loop;
   shared_->name = name;
   shared_->every = every;
+  shared_->quickly = quickly;
 }
 
 Poller::~Poller() {
@@ -80,8 +84,11 @@ std::shared_ptr<void> Poller::add(Task task) {
   return {added.get(), [added](void*) { added->dropped = true; }};
 }
 
-void Poller::wake() {
+void Poller::wake() { hurry(core::Duration{0}); }
+
+void Poller::hurry(core::Duration lasts) {
   const std::scoped_lock lock(shared_->mutex);
+  shared_->hurries_until = std::max(shared_->hurries_until, Loop::now() + lasts);
   shared_->woken = true;
   shared_->changed.notify_one();
 }

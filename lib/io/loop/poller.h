@@ -18,8 +18,9 @@ class Poller {
   /// loop.
   using Task = std::function<std::function<void()>()>;
 
-  /// `name`: of its thread, as in name_thread().
-  Poller(Loop& loop, const char* name, core::Duration every);
+  /// `name`: of its thread, as in name_thread(). `quickly`: its interval during hurry().
+  Poller(Loop& loop, const char* name, core::Duration every, core::Duration quickly);
+  Poller(Loop& loop, const char* name, core::Duration every) : Poller(loop, name, every, every) {}
   ~Poller();
   Poller(const Poller&) = delete;
   Poller& operator=(const Poller&) = delete;
@@ -28,6 +29,8 @@ class Poller {
   [[nodiscard]] std::shared_ptr<void> add(Task task);
   /// Runs all tasks now.
   void wake();
+  /// Runs all tasks now, and at the quick interval for at least so long.
+  void hurry(core::Duration lasts);
 
  private:
   struct Shared;

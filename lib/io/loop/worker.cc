@@ -37,7 +37,7 @@ void Worker::run(const char* name) {
     jobs_.pop_front();
     lock.unlock();
     job.work();
-    job.home->post_always(std::move(job.done));
+    if (job.done) job.home->post_always(std::move(job.done));
     lock.lock();
   }
 }

@@ -5,9 +5,10 @@
 //   fettle-stream-load STAND_IN_PORT SERVER_PORT…
 //
 // It prints `ready`, and passes probes to the stand-in. After the line
-// `PORT STREAMS EVENTS_A_SECOND MILLISECONDS REQUESTS` on stdin it opens the streams, prints
+// `PORT STREAMS EVENTS_A_SECOND MILLISECONDS REQUESTS STEPS` on stdin it opens the streams, prints
 // `begin` and `end` around the measured time, sends the short requests, ends the streams and prints
-// its figures as JSON. It exits with 1 if an event is missing, repeated or out of order.
+// its figures as JSON. STEPS is 1 if all streams get their events together, and else 0. It exits
+// with 1 if an event is missing, repeated or out of order.
 
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -72,6 +73,7 @@ struct Plan {
   Ns rate = 0;  // events a second in each stream
   Ns milliseconds = 0;
   std::size_t requests = 0;
+  bool steps = false;
 };
 
 /// Both ends of one response.
@@ -167,10 +169,11 @@ class Load {
   }
 
   /// The streams take turns at even gaps. After a delay it catches up at twice the rate, not at
-  /// once.
+  /// once. Within a step there are no gaps.
   void turn() {
     const Ns from = now();
-    const bool writes = from >= due_ && from >= wrote_ + (gap_ / 2);
+    const bool writes =
+        plan_.steps ? next_ > 0 || from >= due_ : from >= due_ && from >= wrote_ + (gap_ / 2);
     if (writes) {
       due_ += gap_;
       wrote_ = from;
@@ -209,7 +212,8 @@ class Load {
   void on_ready(int fd) {
     const Socket::Is is = at(fd).is;
     if (is == Socket::Is::Orders) {
-      std::cin >> plan_.port >> plan_.streams >> plan_.rate >> plan_.milliseconds >> plan_.requests;
+      std::cin >> plan_.port >> plan_.streams >> plan_.rate >> plan_.milliseconds >>
+          plan_.requests >> plan_.steps;
       require(std::cin.good() && plan_.streams > 0 && plan_.rate > 0, "stdin ended or has no plan");
     } else if (is == Socket::Is::Listener) {
       add(checked(accept(fd, nullptr, nullptr), "accept"), Socket::Is::Server);

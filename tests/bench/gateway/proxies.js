@@ -29,14 +29,14 @@ async function gateway(scene, places, pinned) {
   return { pid, fettled: member.pid };
 }
 
-/** @type {Start} */
-async function haproxy(scene, { port, servers, streams }, [command, ...pinned]) {
+/** @type {(options: string, ...rest: Parameters<Start>) => ReturnType<Start>} */
+async function haproxy(options, scene, { port, servers, streams }, [command, ...pinned]) {
   const file = scene.write('haproxy.cfg', `global
     nbthread 1
     maxconn ${streams + 10}
 defaults
     mode http
-    option http-no-delay
+    ${options}
     http-reuse always
     timeout connect 5s
     timeout client 10m
@@ -50,10 +50,11 @@ ${servers.map((one) => `    server ${one.name} 127.0.0.1:${one.port}\n`).join(''
   return { pid };
 }
 
-/** @type {Record<string, {title: string, start: Start, needs?: string}>} */
+/** @type {Record<string, {title: string, start: Start, needs?: string, merges?: boolean}>} `merges`: it may hold an event until the next one */
 const PROXIES = {
   gateway: { title: 'gateway', start: gateway },
-  haproxy: { title: 'HAProxy', start: haproxy },
+  haproxy: { title: 'HAProxy', start: haproxy.bind(null, 'option http-no-delay') },
+  haproxy_defaults: { title: 'HAProxy, defaults', start: haproxy.bind(null, ''), merges: true },
   smg: { title: 'smg', start: startRouter, needs: 'smg' },
 };
 

@@ -16,7 +16,7 @@ const NODES = ['chat-a', 'chat-b', 'chat-c'];
 const STAND_IN = { ...GPU, step: 0.002, prefill: 1e6 };
 
 /**
- * @typedef {{streams: number, rate: number, seconds: number, requests: number, page?: boolean}} Plan `rate`: events a second in each stream
+ * @typedef {{streams: number, rate: number, seconds: number, requests: number, steps?: boolean, page?: boolean}} Plan `rate`: events a second in each stream
  * @typedef {{p50: number, p99: number}} Quantiles
  * @typedef {{ns: number, busy_ns: number, events: number, coalesced: number, event_ns: Quantiles, request_ns: Quantiles}} Seen
  * @typedef {{cores: number, userShare: number, idleBytes: number, bytes: number}} Used
@@ -63,7 +63,7 @@ function startLoad(scene, ports) {
  * @param {string[]} pinned a command that executes the proxy
  * @returns {Promise<Run>}
  */
-async function runOnce(proxy, { streams, rate, seconds, requests, page }, pinned) {
+async function runOnce(proxy, { streams, rate, seconds, requests, steps, page }, pinned) {
   let run;
   await Scene.play(async (/** @type {Scene} */ scene) => {
     const [port, standInPort, ...ports] = await Promise.all([0, 0, ...NODES].map(() => freePort()));
@@ -76,7 +76,7 @@ async function runOnce(proxy, { streams, rate, seconds, requests, page }, pinned
     const started = proxy ? await PROXIES[proxy].start(scene, { port, servers, streams, page }, pinned) : null;
     const sample = () => [started?.pid, started?.fettled].flatMap((pid) => (pid ? [usageOf(pid)] : []));
     const idle = sample();
-    load.order(proxy ? port : ports[0], streams, rate, Math.round(1000 * seconds), requests);
+    load.order(proxy ? port : ports[0], streams, rate, Math.round(1000 * seconds), requests, Number(steps ?? false));
     const begin = await load.nextLine().then(sample);
     const before = started?.page?.rounds ?? 0;
     const end = await load.nextLine().then(sample);
