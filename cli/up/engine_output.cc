@@ -43,9 +43,32 @@ Status EngineOutput::open() {
     stream.number = number++;
     FETTLE_TRY(const auto ends, channel_like(stream.number));
     stream.engines_end = io::Descriptor(ends[1]);
-    stream.own_end.emplace(loop_, io::Descriptor(ends[0]), [this, &stream] { read_from(stream); });
+    stream.own_end = io::Descriptor(ends[0]);
   }
+  watch();
   return {};
+}
+
+void EngineOutput::watch() {
+  for (Stream& stream : streams_) {
+    stream.watch.emplace(loop_, io::Descriptor(fcntl(stream.own_end.get(), F_DUPFD_CLOEXEC, 0)),
+                         [this, &stream] { read_ready(stream); });
+  }
+}
+
+/// Each read wakes three threads, and engines write line by line. So a pause follows, in which the
+/// next lines gather. After much output there is none: a full pipe would block the engine.
+void EngineOutput::read_ready(Stream& stream) {
+  constexpr core::Duration kPause = std::chrono::milliseconds(25);
+  constexpr core::Duration kFloodLasts = std::chrono::seconds(1);
+  constexpr std::size_t kFloodBytes = 2048;  // half of what a terminal gives in one read
+  if (read_from(stream) >= kFloodBytes) floods_until_ = io::Loop::now() + kFloodLasts;
+  if (io::Loop::now() < floods_until_) return;
+  for (Stream& one : streams_) {
+    if (&one != &stream) read_from(one);
+    one.watch.reset();
+  }
+  pause_.start(kPause, [this] { watch(); });
 }
 
 void EngineOutput::begin_start() {
@@ -59,21 +82,21 @@ void EngineOutput::attach() const {
 void EngineOutput::drain() {
   constexpr int kReadsMax = 64;
   for (Stream& stream : streams_) {
-    for (int i = 0; i < kReadsMax && read_from(stream); ++i) {
+    for (int i = 0; i < kReadsMax && read_from(stream) > 0; ++i) {
     }
     take(stream, "\n");
   }
 }
 
-bool EngineOutput::read_from(Stream& stream) {
+std::size_t EngineOutput::read_from(Stream& stream) {
   constexpr std::size_t kReadBytes = 16384;
   std::array<char, kReadBytes> buffer{};
-  const ssize_t count = read(stream.own_end->fd(), buffer.data(), buffer.size());
-  if (count <= 0) return false;
+  const ssize_t count = read(stream.own_end.get(), buffer.data(), buffer.size());
+  if (count <= 0) return 0;
   std::string bytes(buffer.data(), static_cast<std::size_t>(count));
   take(stream, bytes);
   pass_on(stream.number, std::move(bytes));
-  return true;
+  return static_cast<std::size_t>(count);
 }
 
 void EngineOutput::take(Stream& stream, std::string_view bytes) {

@@ -13,6 +13,7 @@
 #include "io/host/engine_link.h"
 #include "io/host/log_spool.h"
 #include "io/loop/descriptor.h"
+#include "io/loop/timer.h"
 #include "io/loop/worker.h"
 
 namespace fettle::cli::up {
@@ -22,7 +23,7 @@ class EngineOutput {
   /// The output that may wait for a slow reader.
   static constexpr std::size_t kUnwrittenBytesMax = std::size_t{4} << 20U;
 
-  EngineOutput(io::Loop& loop, Paths paths) : loop_(loop), paths_(std::move(paths)) {}
+  EngineOutput(io::Loop& loop, Paths paths) : loop_(loop), paths_(std::move(paths)), pause_(loop) {}
 
   /// Where this process has a terminal, so does the engine: only then does it show its downloads.
   Status open();
@@ -43,13 +44,17 @@ class EngineOutput {
   struct Stream {
     int number = 0;  // of the descriptor, here and in the engine
     io::Descriptor engines_end;
-    std::optional<io::Watched> own_end;
+    io::Descriptor own_end;
+    std::optional<io::Watched> watch;  // nothing: during a pause
     io::LineSplitter lines;
     std::string line;     // the newest; a progress bar's next state replaces it in the evidence
     bool is_cut = false;  // more pieces of that line follow
   };
 
-  bool read_from(Stream& stream);
+  void watch();
+  void read_ready(Stream& stream);
+  /// Returns the number of bytes; 0: there were none.
+  std::size_t read_from(Stream& stream);
   void take(Stream& stream, std::string_view bytes);
   void end_line(Stream& stream);
   void pass_on(int to, std::string bytes);
@@ -58,6 +63,8 @@ class EngineOutput {
   io::Loop& loop_;
   const Paths paths_;
   std::array<Stream, 2> streams_;
+  io::Timer pause_;
+  core::Time floods_until_;  // there is no pause before
   io::LogSpool spool_;
   std::deque<io::LoggedLine> log_;
   std::size_t log_bytes_ = 0;

@@ -14,8 +14,8 @@ namespace fettle::cli::up {
 namespace {
 
 constexpr core::Duration kPollEvery = std::chrono::milliseconds(250);
-constexpr core::Duration kRestingPollEvery = std::chrono::seconds(2);
-constexpr core::Duration kRestsAfter = std::chrono::seconds(15);
+constexpr core::Duration kRestingPollEvery = std::chrono::seconds(4);
+constexpr core::Duration kRestsAfter = std::chrono::seconds(5);
 constexpr core::Duration kGatewayFrozenAfter = std::chrono::seconds(10);
 constexpr core::Duration kFettledFrozenAfter = std::chrono::seconds(30);
 constexpr core::Duration kListensWithin = std::chrono::seconds(60);
@@ -59,7 +59,13 @@ RunningMember::RunningMember(io::Loop& loop, const Settings& settings, const Pro
 }
 
 Child::Events RunningMember::child_events() {
-  return {.on_log = events_.on_log, .on_end = [this](const std::string& how) { take_end(how); }};
+  // fettled logs each event, so none waits for a resting poll.
+  return {.on_log =
+              [this](const std::string& line) {
+                stir();
+                events_.on_log(line);
+              },
+          .on_end = [this](const std::string& how) { take_end(how); }};
 }
 
 void RunningMember::use_files(std::vector<std::string> services) {

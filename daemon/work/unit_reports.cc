@@ -1,5 +1,8 @@
 #include "daemon/work/unit_reports.h"
 
+#include <sys/stat.h>
+
+#include <cstdlib>
 #include <filesystem>
 #include <utility>
 
@@ -22,6 +25,16 @@ core::HostProblems read_unwatched_units() {
   return problems;
 }
 
+/// The folder is in memory, so this does not block. Each kEvery seconds it says yes in any case,
+/// since the clock may be set.
+bool may_have_changed() {
+  constexpr std::int64_t kEvery = 10;
+  const std::int64_t now = io::Loop::wall_now().ms / 1000;
+  struct stat folder{};
+  return now % kEvery == 0 || (stat(core::kUnitStartsFolder, &folder) == 0 &&
+                               std::abs(now - folder.st_mtim.tv_sec) <= kEvery);
+}
+
 }  // namespace
 
 UnitReports::UnitReports(io::Loop& loop, io::Worker& files) : loop_(loop), files_(files) {
@@ -29,7 +42,7 @@ UnitReports::UnitReports(io::Loop& loop, io::Worker& files) : loop_(loop), files
 }
 
 void UnitReports::read() {
-  if (state_->is_reading) return;
+  if (state_->is_reading || (state_->problems.empty() && !may_have_changed())) return;
   const auto found = std::make_shared<core::HostProblems>();
   state_->is_reading = files_.submit(
       loop_, [found] { *found = read_unwatched_units(); },

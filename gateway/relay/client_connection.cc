@@ -74,6 +74,7 @@ void ClientConnection::begin_timing() {
 void ClientConnection::received(std::string_view bytes) {
   received_at_ = io::Loop::now();
   if (reads_ == Reads::Tunnel) return tunnel_->from_client(bytes);
+  const std::size_t size = bytes.size();
   side_.output.gather([&] {
     if (reads_ == Reads::Nothing) begin_reading(Reads::Head);
     if (reads_ != Reads::Head && reads_ != Reads::Body) return;
@@ -93,6 +94,32 @@ void ClientConnection::received(std::string_view bytes) {
     update_reading();
   }
   count_memory();
+  if (size > kAlwaysKeptBytes) note_upload(size);
+}
+
+void ClientConnection::note_upload(std::size_t bytes) {
+  if (side_.uploaded_bytes == 0 && side_.next_uploads.empty())
+    side_.loop.post_always([&side = side_] { resume_uploads(side); });
+  side_.uploaded_bytes += bytes;
+  if (side_.uploaded_bytes < kBodyBytesInOneTurn || reads_ != Reads::Body ||
+      std::exchange(awaits_turn_, true))
+    return;
+  side_.next_uploads.push_back(weak_from_this());
+  update_reading();
+}
+
+/// A few go on in each turn, since each may end with a pass over its whole body.
+void ClientConnection::resume_uploads(ClientSide& side) {
+  constexpr int kInOneTurn = 4;
+  side.uploaded_bytes = 0;
+  for (int i = 0; i < kInOneTurn && !side.next_uploads.empty(); ++i) {
+    const auto next = side.next_uploads.front().lock();
+    side.next_uploads.pop_front();
+    if (!next || next->closed_) continue;
+    next->awaits_turn_ = false;
+    next->update_reading();
+  }
+  if (!side.next_uploads.empty()) side.loop.post_always([&side] { resume_uploads(side); });
 }
 
 /// It goes on reading while a response is under way, to notice at once that the client leaves.
@@ -101,6 +128,7 @@ void ClientConnection::received(std::string_view bytes) {
 void ClientConnection::update_reading() {
   const std::size_t unread_max = side_.services.memory().is_tight() ? 0 : kHeadBytesMax;
   reading_held_ = ((reads_ == Reads::Body || reads_ == Reads::Tunnel) && upload_held_) ||
+                  (reads_ == Reads::Body && awaits_turn_) ||
                   (reads_ == Reads::Later && unread_.size() > unread_max);
   stream_.hold_reading(reading_held_);
   if (reading_held_) begin_timing();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -36,6 +37,9 @@ struct ClientSide {
   std::unordered_set<ClientConnection*> timed;
   /// Those between two requests, the longest idle first.
   std::set<std::pair<Time, ClientConnection*>> idle;
+  /// Uploads take turns once kBodyBytesInOneTurn of them were read in one turn of the loop.
+  std::size_t uploaded_bytes = 0;                            // in this turn
+  std::deque<std::weak_ptr<ClientConnection>> next_uploads;  // they wait for their turn
 
   /// How long an idle connection lasts while none is kept after a response; nothing: they are kept.
   [[nodiscard]] std::optional<Duration> closes_idle_after() const {
@@ -82,6 +86,8 @@ class ClientConnection final : public ClientPort,
   void on_end() override;
 
   void received(std::string_view bytes);
+  void note_upload(std::size_t bytes);
+  static void resume_uploads(ClientSide& side);
   void written();
   void next_request();
   void begin_reading(Reads what);
@@ -113,6 +119,7 @@ class ClientConnection final : public ClientPort,
   Time written_at_;   // or it last had nothing to write
   Time idle_since_;
   bool upload_held_ = false;
+  bool awaits_turn_ = false;  // it is in ClientSide::next_uploads
   bool reading_held_ = false;
   bool timed_ = false;
   bool closed_ = false;

@@ -28,7 +28,7 @@ constexpr core::Duration kAskGapMax = std::chrono::seconds(10);
 constexpr core::Duration kRuntimeRespondsWithin = std::chrono::milliseconds(50);
 /// A crash is shown at least so long, which is enough to try the port and to report it.
 constexpr core::Duration kCrashShowsFor = std::chrono::milliseconds(300);
-/// Processes that use this much CPU in a sample work; probes alone cause less.
+/// Processes work if they use this much CPU in two samples in a row. Probes alone cause less.
 constexpr core::Duration kWorksFrom = std::chrono::milliseconds(20);
 /// After work, or a sign of an exit, the main process is polled closely for so long.
 constexpr core::Duration kCloselyFor = std::chrono::milliseconds(1500);
@@ -322,12 +322,16 @@ void PartProcesses::watch(const Main& main, const std::shared_ptr<io::MainProces
 void PartProcesses::sample(io::ProcessGroup group) {
   group.include(included_);
   sampling_ = pollers_->usage.add([this, group, details = details_, traffic = io::ActivityReader(),
-                                   port = address_.port, count = 0U]() mutable -> OnLoop {
+                                   port = address_.port, count = 0U, cpu = state_.usage.cpu,
+                                   worked = false]() mutable -> OnLoop {
     const bool wanted = *details;
     io::GroupUsage reading = group.read(count++ % kDetailsEvery == 0 || wanted);
     if (wanted) reading.activity = traffic.read(reading.pids, port, reading.container_main);
     if (!wanted) traffic = {};
-    return [this, group, usage = std::move(reading)] {
+    const bool works = reading.cpu - std::exchange(cpu, reading.cpu) >= kWorksFrom;
+    const bool keeps_working = std::exchange(worked, works) && works;
+    return [this, group, keeps_working, usage = std::move(reading)] {
+      if (keeps_working) pollers_->exits.hurry(kCloselyFor);
       take_usage(usage);
       if (usage.details) state_.devices = usage.details->devices;
       follow_container(group);
@@ -337,7 +341,6 @@ void PartProcesses::sample(io::ProcessGroup group) {
 }
 
 void PartProcesses::take_usage(const io::GroupUsage& usage) {
-  if (usage.cpu - state_.usage.cpu >= kWorksFrom) pollers_->exits.hurry(kCloselyFor);
   state_.usage = usage;
   state_.memory_kills.sampled(io::Loop::now(), usage.memory_counts, usage.workers,
                               usage.memory_bytes - usage.mapped_bytes);

@@ -69,6 +69,35 @@ TEST_F(Schedule, LooksComeOnTheSlotsOfOnePhaseAndLatenessDoesNotAddUp) {
   EXPECT_LT(missed_, 5U) << "a slot is one look, also if its timer fires a little early";
 }
 
+TEST_F(Schedule, AtRestProbesKeepTheirIntervalsAndTrafficBringsBackTheQuickOnes) {
+  BadServer server([](BadServer::Peer&, int) {});
+  core::ProbeSpec traffic = probe("director", milliseconds(100));
+  traffic.from = core::From::Director;
+  core::Watch watch{.node = "a", .address = {"127.0.0.1", server.port()}, .revision = 1};
+  watch.probes = {probe("tcp", milliseconds(500)), traffic};
+  std::map<std::string, int> counts;
+  Scheduler scheduler({loop_, resolver_}, [&](const core::Sample& sample) {
+    ++counts[sample.probe];
+    return core::Judgement{.counted = Outcome::Pass, .seen = Outcome::Pass};
+  });
+  const auto count_for = [&](core::Duration time) {
+    counts.clear();
+    io::Timer end(loop_);
+    end.start(time, [this] { loop_.stop(); });
+    loop_.run();
+  };
+  scheduler.watch({watch});
+  count_for(milliseconds(3200));
+  const std::uint64_t late_before = scheduler.counts().too_late;
+  count_for(seconds(3));
+  EXPECT_NEAR(counts["tcp"], 6, 1);
+  EXPECT_LE(counts["director"], 12);
+  EXPECT_LE(scheduler.counts().too_late - late_before, 2U) << "a rest is no delay";
+  scheduler.stir();
+  count_for(seconds(3));
+  EXPECT_GE(counts["director"], 20);
+}
+
 TEST_F(Schedule, AProbeHasOneLookInFlightAndLetsItsSlotsPass) {
   BadServer server([](BadServer::Peer& peer, int) {
     if (peer.hear()) peer.hold();

@@ -67,7 +67,7 @@ std::string_view in_plain_words(Outcome cause, std::uint32_t level) {
     case Outcome::Full:
       return "is full, and takes no request";
     case Outcome::Asleep:
-      return "rests: somebody told its engine to";
+      return "was put to sleep or paused";
     case Outcome::Exited:
       return "its process has ended";
     case Outcome::GpuLost:

@@ -12,6 +12,10 @@ const sumOf = (pids, file, pattern) =>
 /** The run time of their living threads so far. @type {(...pids: number[]) => number} */
 const cpuMsOf = (...pids) => sumOf(pids, 'schedstat', /^(\d+)/) / 1e6;
 
+/** The same in steps of 10 ms, and with the threads that have ended. @type {(...pids: number[]) => number} */
+const ticksMsOf = (...pids) => 10 * pids.flatMap((pid) => fs.readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ').slice(11, 13))
+  .reduce((sum, ticks) => sum + Number(ticks), 0);
+
 /** How often their living threads have gone to sleep so far. @type {(...pids: number[]) => number} */
 const wakeUpsOf = (...pids) => sumOf(pids, 'status', /^voluntary_ctxt_switches:\s*(\d+)/m);
 
@@ -25,4 +29,4 @@ function pin() {
   return { pinned: ['taskset', '--cpu-list', last], unpin: () => moveTo(allowed) };
 }
 
-module.exports = { cpuMsOf, pin, wakeUpsOf };
+module.exports = { cpuMsOf, pin, ticksMsOf, wakeUpsOf };

@@ -10,6 +10,8 @@ const { cpuMsOf, pin } = require('../lib/usage.js');
 const RATE = 1500; // a second
 const [WARM_UP_SECONDS, SECONDS] = [1, 6];
 const CONNECTIONS = 64;
+/** With a lower `maxconn`, HAProxy closes idle connections to the server to save descriptors. */
+const HAPROXY_ROOM = 4000;
 const RESPONSE = JSON.stringify({
   object: 'list',
   data: [{ object: 'embedding', index: 0, embedding: Array.from({ length: 384 }, (_, i) => Number(Math.sin(i).toFixed(8))) }],
@@ -51,7 +53,7 @@ async function embeddings(scene) {
   /** Microseconds of CPU for each request, at the proxy and at its fettled. @param {string} proxy */
   const costAt = async (proxy) => {
     const port = await freePort();
-    const { pid, fettled } = await PROXIES[proxy].start(scene, { port, servers: [{ name: 'a', port: engine.port }], streams: CONNECTIONS }, pinned);
+    const { pid, fettled } = await PROXIES[proxy].start(scene, { port, servers: [{ name: 'a', port: engine.port }], streams: HAPROXY_ROOM }, pinned);
     const agent = new http.Agent({ keepAlive: true, maxSockets: CONNECTIONS });
     const used = () => [cpuMsOf(pid), fettled ? cpuMsOf(fettled) : 0];
     await send(port, engine.model, agent, WARM_UP_SECONDS);

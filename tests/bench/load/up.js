@@ -12,7 +12,7 @@ const { freePort } = require('../../support/js/scene.js');
 const { User } = require('../../support/js/up_user.js');
 const { OLLAMA_TEMPLATE } = require('../downtime/engines.js');
 const { until } = require('../lib/until.js');
-const { cpuMsOf, wakeUpsOf } = require('../lib/usage.js');
+const { cpuMsOf, ticksMsOf, wakeUpsOf } = require('../lib/usage.js');
 
 /**
  * @typedef {import('../../support/js/scene.js').Scene} Scene
@@ -59,10 +59,10 @@ async function rest(scene, engine) {
   const { user } = await startUp(scene, engine);
   await scene.bus.pass(SETTLE_MS);
   const pids = ownProcesses(user);
-  const [cpu, wakeUps] = [cpuMsOf(...pids), wakeUpsOf(...pids)];
+  const [cpu, wakeUps] = [ticksMsOf(...pids), wakeUpsOf(...pids)];
   await scene.bus.pass(REST_MS);
   return [
-    { name: '% of a core', value: (100 * (cpuMsOf(...pids) - cpu)) / REST_MS, limit: 0.2 },
+    { name: '% of a core', value: (100 * (ticksMsOf(...pids) - cpu)) / REST_MS, limit: 0.2 },
     { name: 'wake-ups a second', value: (1000 * (wakeUpsOf(...pids) - wakeUps)) / REST_MS, limit: 20 },
   ];
 }

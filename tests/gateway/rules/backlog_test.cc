@@ -124,4 +124,44 @@ TEST_F(Backlog, AJobThatCannotBeSentTwiceWaitsWhileTheServerIsFrozen) {
   EXPECT_EQ(gateway.calls.back().body, job);
 }
 
+TEST(LargeBodies, AreRescuedOverSeveralTurnsWithoutWaitingForATick) {
+  constexpr std::size_t kStreams = 6;
+  Rig gateway({"a", "b"});
+  for (std::size_t i = 0; i < kStreams; ++i)
+    begun(gateway, std::string((kBodyBytesInOneTurn / 2) + i, 'x'));
+  gateway.pass(kTick);
+  gateway.turns_by_hand = true;
+  gateway.kill("a");
+  gateway.pass(kCheckGap);
+  EXPECT_LT(gateway.open_at("b").size(), kStreams);
+  for (std::size_t moved = gateway.open_at("b").size(); moved < kStreams;) {
+    ASSERT_EQ(gateway.next_turn.size(), 1U) << moved << " have moved";
+    std::exchange(gateway.next_turn, {}).front()();
+    gateway.settle();
+    const std::size_t before = std::exchange(moved, gateway.open_at("b").size());
+    EXPECT_LE(moved - before, 2U);
+  }
+  for (const Call* call : gateway.open_at("b")) {
+    EXPECT_EQ(call->prefix(), " one");
+    finish(*call);
+  }
+  EXPECT_TRUE(std::ranges::all_of(gateway.clients, &Client::is_whole));
+}
+
+TEST(Rest, NeedsAllRequestsEndedAndAllServersWell) {
+  Rig gateway({"a", "b"});
+  EXPECT_TRUE(gateway.services->is_at_rest());
+  begun(gateway);
+  EXPECT_FALSE(gateway.services->is_at_rest());
+  gateway.kill("a");
+  gateway.pass(seconds(1));
+  finish(gateway.calls.back());
+  gateway.pass(seconds(1));
+  EXPECT_TRUE(gateway.services->is_idle());
+  EXPECT_FALSE(gateway.services->is_at_rest()) << "only checks show that a server is back";
+  gateway.health["a"] = Rig::Health::Good;
+  gateway.pass(seconds(1));
+  EXPECT_TRUE(gateway.services->is_at_rest());
+}
+
 }  // namespace fettle::gateway::backlog_test

@@ -187,6 +187,9 @@ class Rig final : public Outside {
 
   [[nodiscard]] Time now() const override { return time; }
   void later(std::function<void()> task) override { tasks_.push_back(std::move(task)); }
+  void in_next_turn(std::function<void()> task) override {
+    turns_by_hand ? next_turn.push_back(std::move(task)) : later(std::move(task));
+  }
   std::unique_ptr<ServerPort> open(const ServerConfig& server, const RequestHead& head,
                                    std::optional<std::uint64_t> /*length*/, bool fresh,
                                    ServerEvents& events) override {
@@ -237,7 +240,9 @@ class Rig final : public Outside {
  public:
   ServiceConfig config{.name = "s", .listen = "127.0.0.1:80"};
   Time time{1};
-  bool reuses = false;  // a first attempt finds an idle connection
+  bool reuses = false;         // a first attempt finds an idle connection
+  bool turns_by_hand = false;  // the test runs `next_turn`
+  std::vector<std::function<void()>> next_turn;
   std::map<std::string, Health> health;
   std::deque<Call> calls;
   std::vector<AttemptReport> attempts;

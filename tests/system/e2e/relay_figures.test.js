@@ -19,7 +19,7 @@ const row = (proxies, streams = 1000, rate = 1) => ({ streams, rate, proxies });
 
 test('CPU is for each event, latency is above the direct one, and memory is above the idle process', () => {
   assert.deepStrictEqual(USUAL, {
-    cpu_us: 10, user_us: 3, system_us: 7, cores: 0.01, event_p50_us: 20, event_p99_us: 40, request_p50_us: 100, request_p99_us: 200,
+    cpu_us: 10, user_us: 3, system_us: 7, cores: 0.01, total_us: 10, event_p50_us: 20, event_p99_us: 40, request_p50_us: 100, request_p99_us: 200,
     memory_mib: 8.8, stream_kib: 8, fettled_cores: null, rate_share: 1, load_busy: 0.25, coalesced_share: 0,
   });
   assert.deepStrictEqual(medianOf([times('cpu_us', 9), times('cpu_us', 0.5), USUAL]), USUAL);
@@ -33,6 +33,12 @@ test("CPU and each latency may be 1.5 times HAProxy's, and must be below the rou
     const slower = Object.fromEntries(Object.entries(USUAL).map(([name, value]) => [name, name.endsWith('_us') && name !== key ? value + 1 : value]));
     assert.match(judge([row({ gateway: USUAL, smg: slower })]).missed.join('\n'), /^[^\n]*it must be below smg's[^\n]*$/);
   }
+});
+
+test("at 400 and 2,000 streams, the gateway and fettled together may take HAProxy's CPU", () => {
+  const missed = (factor, streams) => judge([row({ gateway: times('total_us', factor), haproxy: USUAL }, streams)]).missed.join();
+  assert.strictEqual(missed(1, 400) + missed(1.01, 1000), '');
+  assert.match(missed(1.01, 2000), /with fettled an event takes 10.1 µs/);
 });
 
 test('among more streams of the same rate, a stream may cost a quarter more', () => {
