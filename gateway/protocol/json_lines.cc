@@ -5,10 +5,13 @@
 #include <charconv>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <set>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
+#include "gateway/formats/json_spans.h"
 #include "gateway/protocol/request_record.h"
 
 namespace fettle::gateway {
@@ -46,6 +49,12 @@ constexpr Names<2> names(const std::variant<Saved, Lost>* /*of*/) { return {"sav
 
 template <typename T, typename Of>
 concept Is = std::is_same_v<std::remove_const_t<T>, Of>;
+
+/// A message is constant while it is written.
+template <typename T>
+constexpr bool is_written(T& /*message*/) {
+  return std::is_const_v<T>;
+}
 
 // Each lists the fields of one structure, for writing and for reading.
 void each(Is<TlsConfig> auto& v, auto&& f) {
@@ -125,10 +134,13 @@ void each(Is<ServerStatus> auto& v, auto&& f) {
 void each(Is<RunningAttempt> auto& v, auto&& f) {
   f("id", v.id), f("server", v.server), f("inference", v.inference);
   f("request_bytes", v.request_bytes), f("age_us", v.age), f("progress", v.progress);
-  f("first_token_us", v.first_token), f("client_paced", v.client_paced);
-  f("due", v.due), f("model", v.model), f("prepares", v.prepares);
-  f("looks_wrong", v.looks_wrong), f("request", v.request), f("client", v.client);
-  f("target", v.target), f("load_options", v.load_options), f("stateful", v.stateful);
+  f("first_token_us", v.first_token), f("due", v.due), f("model", v.model);
+  f("request", v.request), f("client", v.client), f("target", v.target);
+  f("load_options", v.load_options);
+  // These are rarely set, and a missing field is read as false.
+  if (is_written(v) && !v.client_paced && !v.prepares && !v.looks_wrong && !v.stateful) return;
+  f("client_paced", v.client_paced), f("prepares", v.prepares), f("looks_wrong", v.looks_wrong);
+  f("stateful", v.stateful);
 }
 void each(Is<core::HarmSpell> auto& v, auto&& f) {
   f("id", v.id), f("server", v.place), f("age_us", v.age), f("failed", v.harm.lost.failed);
@@ -192,6 +204,9 @@ concept Map = requires { typename T::mapped_type; };
 template <typename T>
 concept List = requires(T v) { v.begin(); };
 
+/// It stands for itself in a JSON string.
+constexpr bool is_plain(char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; }
+
 /// Writes the text directly: a survey may list tens of thousands of attempts.
 class Writer {
  public:
@@ -245,7 +260,6 @@ class Writer {
   }
 
   void text(std::string_view v) {
-    const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
     if (std::ranges::all_of(v, is_plain)) {
       out.append(1, '"').append(v).append(1, '"');
     } else {
@@ -254,15 +268,17 @@ class Writer {
   }
 };
 
-/// Each returns false for a value of the wrong form. `place` then names it.
+/// Reads the text directly, for the same reason. Each method gets one value's span, and returns
+/// false for a value of the wrong form. `place` then names it.
 class Reader {
  public:
   template <typename T>
-  bool value(const Json& from, T& v) {
-    if constexpr (Is<T, bool> || Is<T, std::string>) {
-      if (from.type() != Json(T{}).type()) return false;
-      from.get_to(v);
-      return true;
+  bool value(std::string_view from, T& v) {
+    if constexpr (Is<T, bool>) {
+      v = from == "true";
+      return v || from == "false";
+    } else if constexpr (Is<T, std::string>) {
+      return text(from, v);
     } else if constexpr (std::is_integral_v<T>) {
       return number(from, std::numeric_limits<T>::max(), v);
     } else if constexpr (Is<T, Duration>) {
@@ -274,69 +290,98 @@ class Reader {
     } else if constexpr (std::is_enum_v<T>) {
       return word(from, v);
     } else if constexpr (Optional<T>) {
-      return from.is_null() || value(from, v.emplace());
+      return from == "null" || value(from, v.emplace());
     } else if constexpr (List<T> && !Map<T>) {
-      return from.is_array() && list(from, v);
+      return from.starts_with('[') && list(from, v);
     } else {
-      return from.is_object() && object(from, v);
+      return from.starts_with('{') && object(from, v);
     }
   }
 
   std::string place;
 
  private:
+  using Members = std::vector<std::pair<std::string, std::string_view>>;
+
+  static bool text(std::string_view from, std::string& v) {
+    if (!from.starts_with('"')) return false;
+    v = from.substr(1, from.size() - 2);
+    if (std::ranges::all_of(v, is_plain)) return true;
+    const Json parsed = Json::parse(from, nullptr, false);
+    if (parsed.is_string()) parsed.get_to(v);
+    return parsed.is_string();
+  }
+
   template <typename T>
-  static bool number(const Json& from, std::uint64_t most, T& v) {
-    if (!from.is_number_unsigned() || from.get<std::uint64_t>() > most) return false;
-    from.get_to(v);
+  static bool number(std::string_view from, std::uint64_t most, T& v) {
+    std::uint64_t read = 0;
+    const char* const end = from.data() + from.size();
+    const auto [stop, error] = std::from_chars(from.data(), end, read);
+    if (error != std::errc{} || stop != end || read > most) return false;
+    v = static_cast<T>(read);
     return true;
   }
 
   template <typename T>
-  static bool word(const Json& from, T& v) {
+  static bool word(std::string_view from, T& v) {
     const auto all = names(v);
-    const auto found = std::ranges::find(all, from.is_string() ? from.get<std::string>() : "");
+    const auto found = std::ranges::find(all, spans::text_of(from));
     if (found != all.end()) v = static_cast<T>(found - all.begin());
     return found != all.end();
   }
 
   template <typename T>
-  bool list(const Json& from, T& v) {
-    for (const Json& item : from) {
+  bool list(std::string_view from, T& v) {
+    bool good = true;
+    spans::Scanner scan(from);
+    scan.items([&] {
       typename T::value_type one{};
-      if (!value(item, one)) return false;
-      v.insert(v.end(), std::move(one));
-    }
-    return true;
+      good = good && value(scan.value(), one);
+      if (good) v.insert(v.end(), std::move(one));
+    });
+    return good && !scan.failed();
   }
 
   template <typename T>
-  bool object(const Json& from, T& v) {
-    bool good = true;
+  bool object(std::string_view from, T& v) {
+    constexpr std::size_t kUsualMembers = 12;
+    Members members;
+    members.reserve(kUsualMembers);
+    spans::Scanner scan(from);
+    scan.members([&](std::string_view key) { members.emplace_back(key, scan.value()); });
+    bool good = !scan.failed();
     if constexpr (Variant<T>) {
-      good = alternative(from, v);
+      good = good && alternative(members, v);
     } else if constexpr (Map<T>) {
-      for (const auto& item : from.items()) good = good && value(item.value(), v[item.key()]);
+      for (const auto& [key, one] : members) good = good && value(one, v[key] = {});
     } else {
-      each(v, [&](std::string_view key, auto& one) { good = good && field(from, key, one); });
+      each(v, [&](std::string_view key, auto& one) { good = good && field(members, key, one); });
     }
     return good;
   }
 
+  /// Of equal keys the last counts. Empty: there is none.
+  static std::string_view find(const Members& members, std::string_view key) {
+    for (const auto& [name, one] : std::views::reverse(members)) {
+      if (name == key) return one;
+    }
+    return {};
+  }
+
   template <typename T, std::size_t I = 0>
-  bool alternative(const Json& from, T& v) {
+  bool alternative(const Members& members, T& v) {
     if constexpr (I == std::variant_size_v<T>) {
       return false;
     } else {
       const std::string_view key = names(&v).at(I);
-      if (from.contains(key)) return field(from, key, v.template emplace<I>());
-      return alternative<T, I + 1>(from, v);
+      if (!find(members, key).empty()) return field(members, key, v.template emplace<I>());
+      return alternative<T, I + 1>(members, v);
     }
   }
 
-  bool field(const Json& from, std::string_view key, auto& v) {
-    const auto found = from.find(key);
-    if (found == from.end() || value(*found, v)) return true;
+  bool field(const Members& members, std::string_view key, auto& v) {
+    const std::string_view found = find(members, key);
+    if (found.empty() || value(found, v)) return true;
     place = place.empty() ? std::string(key) : std::string(key) + "." + place;
     return false;
   }
@@ -351,8 +396,10 @@ std::string write(const auto& message) {
 
 template <typename T>
 Result<T> read(std::string_view line) {
-  const Json json = Json::parse(line, nullptr, false);
-  if (!json.is_object()) return fail(Code::Invalid, "the message is no JSON object");
+  // The scanner is no validator, and orders may come from a file or a person.
+  const std::string_view json = spans::Scanner(line).value();
+  if (!json.starts_with('{') || (Is<T, Order> && !Json::accept(line)))
+    return fail(Code::Invalid, "the message is no JSON object");
   Reader reader;
   T message{};
   if (reader.value(json, message)) return message;

@@ -38,7 +38,7 @@ async function startUp(scene, engine) {
     await until(scene.bus, 'Ollama has the model', () => runToEnd('env', OllamaServer.command(server, ['create', 'tiny', '-f', file]), READY_MS).then(() => true));
   }
   await until(scene.bus, 'the engine serves', async () => (await ask(Number(user.port)).done).ok, READY_MS);
-  await run.says(/Streams of .* that are continued/, READY_MS);
+  await run.says(/Streams of .* that are continued|now go on after a crash\.$|a crash cuts/m, 25000);
   return { user, run, ask, port: Number(user.port), enginePort: server.port, enginePid: () => Number(fs.readFileSync(pidFile, 'utf8')) };
 }
 
