@@ -89,7 +89,7 @@ void DirectorWatcher::probed(const core::Sample& sample, core::Outcome counted) 
   for (auto& [service, watched] : watched_) {
     if (watched.requests.probed(sample, counted)) hasten(watched);
     if (watched.gateway == nullptr || !watched.watch.servers.contains(sample.node)) continue;
-    watched.gateway->probed(sample);
+    watched.gateway->probed(sample, counted);
   }
 }
 
@@ -276,6 +276,7 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   if (watched.gateway != nullptr) {
     watched.gateway->polled(survey.has_value(), watched.requests.suspicions());
     if (survey) gateway_crashes_.polled(service, watched.gateway->last_reply());
+    if (survey && survey->waiting > 0) ask_sleepers(watched);
     view.downtime = gateway_downtime(survey);
     view.left_until = watched.gateway->left_until();
     const directors::ServiceList& list = watched.gateway->list();

@@ -140,6 +140,7 @@ class DirectorWatcher {
   void heard(const std::string& log, std::string_view line);
   void take_request(Watched& watched, const core::EndedRequest& request);
   // In gateway/watched_gateways.cc:
+  void ask_sleepers(const Watched& watched);
   void watch_gateways();
   void watch_gateway(const std::string& service, Watched& watched);
   core::WallSpan gateway_downtime(const Result<directors::Survey>& survey);

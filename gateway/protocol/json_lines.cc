@@ -92,7 +92,7 @@ void each(Is<Suspicions> auto& v, auto&& f) {
   f("recovering", v.recovering), f("repair_takes_us", v.repair_takes), f("loaded", v.loaded);
   f("avoided", v.avoided), f("spare", v.spare), f("preparing", v.preparing);
   f("starting", v.starting), f("stopped", v.stopped), f("starts_in_us", v.starts_in);
-  f("dropped", v.dropped);
+  f("dropped", v.dropped), f("asleep", v.asleep);
 }
 void each(Is<EndAttempts> auto& v, auto&& f) { f("service", v.service), f("server", v.server); }
 void each(Is<EndRequest> auto& v, auto&& f) { f("id", v.id); }

@@ -146,6 +146,7 @@ struct Suspicions {
   std::vector<std::string> batching;   // memory limits them, and no number of slots
   std::vector<std::string> preparing;  // they compile or load, so their responses will go on
   std::vector<std::string> starting;   // their canary has not passed since they went away
+  std::vector<std::string> asleep;     // they get no inference, which waits for an order to wake
   bool recovering = false;             // a restart, a start or a standby is on its way
   /// While `recovering`: how long the whole repair is expected to take. Nothing: it is not known.
   std::optional<Duration> repair_takes;

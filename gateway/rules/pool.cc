@@ -15,6 +15,7 @@ bool is_among(const std::vector<const Server*>& list, const Server& server) {
 
 bool suits(const Server& server, const Need& need, Time now) {
   if (!server.is_usable() || is_among(need.excluded, server)) return false;
+  if (need.is_inference && server.judged().sleeps) return false;
   if (need.version && !is_same_version(server.config.version, *need.version)) return false;
   if (!need.only.empty() && std::ranges::count(need.only, server.config.name) == 0) return false;
   if (need.second && (server.share() == 0 || server.is_stalled() || server.judged().slow)) {
@@ -27,6 +28,13 @@ bool suits(const Server& server, const Need& need, Time now) {
   if (need.free_slot && (!server.has_free_slot() || is_full)) return false;
   return need.is == Need::Is::New || (!server.is_stalled() && !server.judged().failing &&
                                       !server.may_be_exiting() && !server.is_starting());
+}
+
+/// A sleeper's own queue would hold a request without a limit, so the gateway does the same.
+bool only_sleepers_are_left(const Servers& servers) {
+  const auto sleeps = [](const auto& one) { return one->judged().sleeps && one->is_usable(); };
+  const auto is_away = [&](const auto& one) { return sleeps(one) || one->admin == Admin::Maint; };
+  return std::ranges::any_of(servers, sleeps) && std::ranges::all_of(servers, is_away);
 }
 
 /// Notes a backlog that the server keeps waiting.
@@ -84,7 +92,10 @@ std::shared_ptr<Server> Pool::among(const Servers& candidates, const Demand& dem
 
 Choice Pool::choose(const Need& need, bool last_node, Time now) {
   Servers candidates = best_for(need, now);
-  if (candidates.empty()) return {};
+  if (candidates.empty()) {
+    const bool awaits_waking = !need.second && only_sleepers_are_left(servers);
+    return {.paced = awaits_waking, .frozen = awaits_waking};
+  }
   if (need.is == Need::Is::Suspect) return for_suspect(need, candidates, last_node, now);
   if (need.is == Need::Is::Rescue) {
     std::erase_if(candidates,

@@ -31,6 +31,7 @@ struct Need {
   bool free_slot = false;
   bool was_held = false;          // it has waited at the gateway
   bool is_in_backlog = false;     // because of a fault
+  bool is_inference = false;      // else it may be the order that wakes a server
   bool goes_once = false;         // it cannot be sent again
   std::vector<std::string> only;  // names of servers; empty: any
   std::vector<const Server*> excluded;
@@ -40,7 +41,7 @@ struct Need {
 struct Choice {
   std::shared_ptr<Server> server;  // null: none
   bool paced = false;              // there is one, but it must wait for its turn
-  bool frozen = false;             // that turn comes when a frozen server responds again
+  bool frozen = false;             // that turn comes when a frozen or sleeping server goes on
   bool last = false;               // no other server is usable
 };
 

@@ -64,6 +64,7 @@ Need Race::need() const {
             .second = has_live(),
             .was_held = waits_since_.has_value(),
             .is_in_backlog = is_in_backlog(),
+            .is_inference = request_.route.is == Route::Is::Inference && !request_.route.is_own_api,
             .goes_once = request_.route.is == Route::Is::Inference && !request_.is_repeatable()};
   if (paced_since_) need.paced_for = service_.outside().now() - *paced_since_;
   const auto may_live = [](const auto& attempt) {

@@ -43,6 +43,7 @@ class Server final : public ServerEvents {
     bool avoided = false;
     bool spare = false;
     bool starts = false;
+    bool sleeps = false;
   };
   /// Stands for the prefix cache of one process.
   struct Cache {};

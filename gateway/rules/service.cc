@@ -60,6 +60,7 @@ void Service::suspect(const Suspicions& suspicions) {
   const auto avoided = set_of(suspicions.avoided);
   const auto spare = set_of(suspicions.spare);
   const auto starting = set_of(suspicions.starting);
+  const auto asleep = set_of(suspicions.asleep);
   for (const Servers* servers : {&pool.servers, &former_}) {
     for (const auto& server : *servers) {
       const std::string& name = server->config.name;
@@ -75,7 +76,8 @@ void Service::suspect(const Suspicions& suspicions) {
                                                                  : std::optional(loaded->second),
                      .avoided = avoided.contains(name),
                      .spare = spare.contains(name),
-                     .starts = starting.contains(name)});
+                     .starts = starting.contains(name),
+                     .sleeps = asleep.contains(name)});
       for (const std::uint64_t id : suspicions.dropped) {
         const auto attempt = server->running.find(id);
         if (attempt == server->running.end()) continue;

@@ -46,6 +46,7 @@ void GatewayService::watch(const core::DirectorWatch& watch) {
   probed_ = probed == host_.probed.end() ? GatewayHost::Probed{} : probed->second;
   outlook_.watch(watch.gateway, probed_.start_period, now);
   starting_.watch(watch.gateway, now);
+  sleeping_.watch(watch);
   drain_timeout_ = watch.drain_timeout;
   directors::ServiceList& list = director_.list();
   if (list.servers == watch.servers && list.watch == watch.gateway) return;
@@ -136,10 +137,14 @@ void GatewayService::describe_refusals(api::RequestsHeard& heard) const {
   }
 }
 
-void GatewayService::probed(const core::Sample& sample) {
-  const bool was_starting = starting_.contains(sample.node);
+void GatewayService::probed(const core::Sample& sample, core::Outcome counted) {
+  const auto state = [&] {
+    return std::pair(starting_.contains(sample.node), sleeps(sample.node));
+  };
+  const auto before = state();
   starting_.probed(sample);
-  if (starting_.contains(sample.node) != was_starting) send_orders();
+  sleeping_.probed(sample, counted);
+  if (state() != before) send_orders();
   if (sample.from != core::From::Turn) return;
   note_canary(sample);
   prove();
@@ -206,6 +211,7 @@ gateway::Suspicions GatewayService::suspicions() const {
   for (const auto& [node, server] : director_.list().servers) {
     if (host_.avoided.contains(node)) order.avoided.push_back(server);
     if (host_.spare.contains(node)) order.spare.push_back(server);
+    if (sleeps(node)) order.asleep.push_back(server);
     if (host_.canaries.contains(node) && starting_.contains(node)) order.starting.push_back(server);
   }
   return order;

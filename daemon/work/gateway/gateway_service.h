@@ -19,6 +19,7 @@
 #include "directors/gateway/drain_deadlines.h"
 #include "directors/gateway/gateway_director.h"
 #include "directors/gateway/repair_outlook.h"
+#include "directors/gateway/sleeping_nodes.h"
 #include "directors/gateway/starting_nodes.h"
 #include "gateway/protocol/refusal_reason.h"
 #include "probes/canary/follow_up.h"
@@ -58,11 +59,12 @@ class GatewayService {
   /// After each poll. `responded`: it succeeded. The suspicions go out at once if they are news,
   /// and else every kRenewEvery.
   void polled(bool responded, const core::Suspicions& judged);
-  /// A probe of this host has ended at one of its nodes.
-  void probed(const core::Sample& sample);
+  /// A probe of this host has ended at one of its nodes. `counted`: core::Judgement::counted.
+  void probed(const core::Sample& sample, core::Outcome counted);
   void attempt_ended(const gateway::AttemptReport& attempt);
 
   [[nodiscard]] const std::string& name() const { return director_.name(); }
+  [[nodiscard]] bool sleeps(const std::string& node) const { return sleeping_.contains(node); }
   [[nodiscard]] bool responds() const { return responds_; }
   [[nodiscard]] const gateway::Reply& last_reply() const { return director_.last_reply(); }
   /// As DirectorView has it.
@@ -109,6 +111,7 @@ class GatewayService {
 
   directors::RepairOutlook outlook_;
   directors::StartingNodes starting_;
+  directors::SleepingNodes sleeping_;
   directors::DrainDeadlines drains_;
   core::Duration drain_timeout_{0};
 

@@ -80,6 +80,14 @@ void DirectorWatcher::watch_gateways() {
   if (gateway_host_.knows_spec && has_spec_ && names.empty() && uptime_) uptime_->forget();
 }
 
+/// The requests that wait at the gateway should go on as soon as an engine has woken.
+void DirectorWatcher::ask_sleepers(const Watched& watched) {
+  constexpr core::Duration kGap = std::chrono::milliseconds(500);
+  for (const auto& [node, server] : watched.watch.servers) {
+    if (hurry_ && watched.gateway->sleeps(node)) hurry_(node, kGap, core::kProgress);
+  }
+}
+
 core::WallSpan DirectorWatcher::gateway_downtime(const Result<directors::Survey>& survey) {
   if (!uptime_) return {};
   if (survey) {

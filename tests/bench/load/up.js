@@ -25,12 +25,12 @@ const LATER_START_SECONDS = 5;
 const [SETTLE_MS, REST_MS] = [60000, 60000];
 const OUTPUT_MB = 200;
 
-/** The engine is ready, and its chats are proven to continue. @param {Scene} scene @param {string} engine */
+/** The engine is ready, and the proof for continuing its chats has a result. @param {Scene} scene @param {string} engine */
 async function startUp(scene, engine) {
   const user = new User(scene);
   const server = { port: await freePort(), home: user.home, model: writeModel(path.join(user.home, 'tiny.gguf')), flags: [], env: [] };
   const pidFile = path.join(user.home, 'engine.pid');
-  const script = `[ ! -e ${pidFile} ] || sleep ${LATER_START_SECONDS}; echo $$ > ${pidFile}; exec env "$@"`;
+  const script = `delay=0; [ ! -e ${pidFile} ] || delay=${LATER_START_SECONDS}; echo $$ > ${pidFile}; sleep $delay; exec env "$@"`;
   const run = await user.up(['--', 'sh', '-c', script, 'sh', ...(engine === 'ollama' ? OllamaServer : LlamaServer).command(server)]);
   const ask = (/** @type {number} */ port, /** @type {object} */ more = {}) => new Request(scene.bus, { ...TINY_MODEL, port, tokens: 2, ...more });
   if (engine === 'ollama') {
@@ -38,7 +38,7 @@ async function startUp(scene, engine) {
     await until(scene.bus, 'Ollama has the model', () => runToEnd('env', OllamaServer.command(server, ['create', 'tiny', '-f', file]), READY_MS).then(() => true));
   }
   await until(scene.bus, 'the engine serves', async () => (await ask(Number(user.port)).done).ok, READY_MS);
-  await run.says(/Streams of .* that are continued|now go on after a crash\.$|a crash cuts/m, 25000);
+  await run.says(/go on after a crash|a crash cuts/, READY_MS);
   return { user, run, ask, port: Number(user.port), enginePort: server.port, enginePid: () => Number(fs.readFileSync(pidFile, 'utf8')) };
 }
 

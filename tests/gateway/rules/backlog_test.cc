@@ -148,6 +148,33 @@ TEST(LargeBodies, AreRescuedOverSeveralTurnsWithoutWaitingForATick) {
   EXPECT_TRUE(std::ranges::all_of(gateway.clients, &Client::is_whole));
 }
 
+TEST(ASleeper, GetsNoInferenceWhichWaitsForItOnlyIfNoOtherServerIsLeft) {
+  Rig gateway({"a", "b"});
+  const auto sleep = [&](const std::vector<std::string>& servers) {
+    gateway.order(Suspicions{.service = "s", .asleep = servers});
+  };
+  gateway.config.paths = {"/wake_up"};
+  gateway.order(Configure{gateway.config});
+  sleep({"a"});
+  for (int i = 0; i < 4; ++i) gateway.ask(chat(std::to_string(i), false));
+  EXPECT_EQ(gateway.open_at("b").size(), 4U);
+  for (const Call* call : gateway.open_at("b")) call->respond(200, "{}");
+
+  sleep({"a", "b"});
+  const Client& waits = gateway.ask(chat("waits", false));
+  for (Duration passed{0}; passed < 2 * gateway.config.wait; passed += seconds(1)) {
+    sleep({"a", "b"});
+    gateway.pass(seconds(1));
+  }
+  EXPECT_EQ(waits.status, 0);
+  EXPECT_EQ(gateway.calls.size(), 4U);
+  gateway.ask("", "/wake_up");
+  EXPECT_EQ(gateway.calls.back().target, "/wake_up");
+  sleep({"a"});
+  EXPECT_EQ(gateway.calls.back().body, chat("waits", false));
+  EXPECT_EQ(gateway.calls.back().server, "b");
+}
+
 TEST(Rest, NeedsAllRequestsEndedAndAllServersWell) {
   Rig gateway({"a", "b"});
   EXPECT_TRUE(gateway.services->is_at_rest());

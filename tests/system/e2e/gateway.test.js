@@ -103,6 +103,35 @@ function answers() {
     await untilMetric(site, 'lost_total{service="chat",reason="not_continuable"}', 1);
   });
 
+  story('a node that sleeps gets no request, and the last one keeps them waiting until it wakes', 'ab', async (site) => {
+    const asleep = new Set();
+    const asked = [];
+    for (const engine of site.nodes) {
+      const serve = engine.script;
+      engine.script = (call) => {
+        if (call.request.url === '/is_sleeping') return call.respond(200, { is_sleeping: asleep.has(engine.name) });
+        if (call.body.includes('Awake?')) asked.push(engine.name);
+        return serve(call);
+      };
+    }
+    const sleep = async (name) => {
+      asleep.add(name);
+      await site.until(`why ${name}`, ({ verdict }) => verdict === 'degraded');
+    };
+    for (const engine of site.nodes) engine.stop(); // or Fettle would remember for minutes that the path is missing
+    await Promise.all(site.nodes.map((engine) => untilDown(site, engine.name).then(() => engine.start())));
+    await site.untilHealthy();
+    await sleep('a');
+    for (let i = 0; i < 6; i += 1) assert.strictEqual(await chat(site, `Awake? ${i}`).done, TEXT);
+    assert.deepStrictEqual(asked.splice(0), Array(6).fill('b'));
+    await sleep('b');
+    const waits = chat(site, 'Awake? Anybody?');
+    await eventually(async () => assert.strictEqual((await site.balancer.survey()).status.waiting, 1));
+    asleep.delete('a');
+    assert.strictEqual(await waits.done, TEXT);
+    assert.deepStrictEqual(asked, ['a']);
+  });
+
   story('an answer outlives the restart of a single server, and so does a new request', 'a', async (site) => {
     const [answer] = await held(site);
     site.node('a').stop();

@@ -81,6 +81,8 @@ class FaultReader : Subject {
     Situation found{.condition = condition(), .symptom = symptom(), .next = next_act(state, name)};
     if (node.cause == Outcome::Asleep) {
       found.next.text = "Fettle leaves it alone until it wakes.";
+      if (service.engine == "vllm")
+        found.next.advice = "To wake it, send it POST /wake_up, or POST /resume after a pause.";
       return found;
     }
     if (incident != nullptr) found.diagnosed = {incident};
