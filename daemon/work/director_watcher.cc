@@ -290,10 +290,10 @@ void DirectorWatcher::seen(const std::string& service, Index applied, core::Time
   if (!survey || watched.requests.has_traffic(began)) on_traffic_();
   call_probes(watched);
   // The extra polls for diversions need no report, unless they bring news for the group.
-  const bool extra = next_second(began) == next_second(watched.reported_at) && watched.watch.diverts &&
-                     !watched.watch.closely && !watched.requests.suspects() &&
-                     !watched.requests.is_diverting() && watched.watch.diverted.empty() &&
-                     view.servers == watched.reported;
+  const bool extra = next_second(began) == next_second(watched.reported_at) &&
+                     watched.watch.diverts && !watched.watch.closely &&
+                     !watched.requests.suspects() && !watched.requests.is_diverting() &&
+                     watched.watch.diverted.empty() && view.servers == watched.reported;
   watched.due = std::min(watched.due, watched.requests.poll_due(began));
   if (!extra && !service.starts_with(' ')) {
     watched.reported_at = began;

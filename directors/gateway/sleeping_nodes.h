@@ -18,7 +18,7 @@ class SleepingNodes {
       const auto bad = watch.bad.find(name);
       const bool sleeps = bad != watch.bad.end() && bad->second == core::Outcome::Asleep;
       Node& node = nodes_[name];
-      if (std::exchange(node.by_verdict, sleeps) != sleeps) node.sleeps = sleeps;
+      if (std::exchange(node.by_verdict, sleeps) != sleeps) node.probe_counts_until = {};
     }
   }
 
@@ -28,18 +28,26 @@ class SleepingNodes {
     if (found == nodes_.end() || sample.skipped) return;
     Node& node = found->second;
     if (counted == core::Outcome::Asleep) node.probe = sample.probe;
-    if (sample.probe == node.probe) node.sleeps = counted == core::Outcome::Asleep;
+    if (sample.probe != node.probe) return;
+    node.by_probe = counted == core::Outcome::Asleep;
+    node.probe_counts_until = sample.at + kProbeCountsFor;
   }
 
-  [[nodiscard]] bool contains(const std::string& name) const {
-    const auto node = nodes_.find(name);
-    return node != nodes_.end() && node->second.sleeps;
+  [[nodiscard]] bool contains(const std::string& name, core::Time now) const {
+    const auto found = nodes_.find(name);
+    if (found == nodes_.end()) return false;
+    const Node& node = found->second;
+    return now < node.probe_counts_until ? node.by_probe : node.by_verdict;
   }
 
  private:
+  /// This host may stop probing the node, and would then never see it wake.
+  static constexpr core::Duration kProbeCountsFor = std::chrono::seconds(30);
+
   struct Node {
-    bool sleeps = false;
     bool by_verdict = false;
+    bool by_probe = false;
+    core::Time probe_counts_until;
     std::string probe;  // that has seen it asleep; empty: none of this host has
   };
   std::map<std::string, Node> nodes_;

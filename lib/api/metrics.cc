@@ -283,7 +283,7 @@ void tell_peers(Exposition& out, const std::vector<PeerMetrics>& peers) {
 void tell_loops(Exposition& out, const Metrics& metrics) {
   const std::array<std::pair<std::string_view, const LoopMetrics*>, 2> loops{
       {{"group", &metrics.group.loop}, {"work", &metrics.work.loop}}};
-  out.family("fettle_loop_lag_seconds", Type::Gauge, "How late the loop's last check came.");
+  out.family("fettle_loop_lag_seconds", Type::Gauge, "How late the loop's timers came.");
   for (const auto& [name, loop] : loops) out.add({{"loop", name}}, in_seconds(loop->lag));
   out.family("fettle_loop_lag_max_seconds", Type::Gauge, "The largest lag since the start.");
   for (const auto& [name, loop] : loops) out.add({{"loop", name}}, in_seconds(loop->lag_max));

@@ -64,7 +64,9 @@ class GatewayService {
   void attempt_ended(const gateway::AttemptReport& attempt);
 
   [[nodiscard]] const std::string& name() const { return director_.name(); }
-  [[nodiscard]] bool sleeps(const std::string& node) const { return sleeping_.contains(node); }
+  [[nodiscard]] bool sleeps(const std::string& node) const {
+    return sleeping_.contains(node, io::Loop::now());
+  }
   [[nodiscard]] bool responds() const { return responds_; }
   [[nodiscard]] const gateway::Reply& last_reply() const { return director_.last_reply(); }
   /// As DirectorView has it.
