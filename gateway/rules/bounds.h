@@ -109,6 +109,8 @@ inline constexpr std::size_t kSuspectsKeptMax = 10'000;
 /// So many held requests may be without a token at a server that does not batch, or twice its
 /// slots. llama.cpp has a thread for each, and serves a fifth as fast with a thousand of them.
 inline constexpr std::size_t kHeldAtOnce = 16;
+/// That doubles while the server shows no work, since a response that is no stream shows no token.
+inline constexpr core::Duration kHeldDoubleEvery = std::chrono::milliseconds(500);
 /// New requests wait behind the backlog of a fault until so long after that last found no room.
 inline constexpr core::Duration kBacklogLastsFor = std::chrono::seconds(10);
 /// A held request that is turned down so often, each time after the server has completed another

@@ -39,7 +39,7 @@ bool Server::has_free_slot() const { return judged_.batches || running.size() < 
 /// shown.
 bool Server::admits_held(Time now) const {
   const std::size_t most =
-      std::max(kHeldAtOnce, 2 * slots_) * doubled_each(kFullFor, now - quiet_since_);
+      std::max(kHeldAtOnce, 2 * slots_) * doubled_each(kHeldDoubleEvery, now - quiet_since_);
   return room.admits(running.size(), now) && (judged_.batches || running.size() - streams < most);
 }
 

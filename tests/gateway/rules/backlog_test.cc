@@ -66,7 +66,7 @@ TEST_F(Backlog, AServerThatRefusesNothingGetsMoreOnlyAsItRespondsOrStaysSilent) 
   gateway.settle();
   EXPECT_EQ(gateway.calls.size(), kHeldAtOnce + 1);
   EXPECT_EQ(gateway.calls.back().body, chat(std::to_string(kHeldAtOnce), false));
-  gateway.pass(kFullFor);
+  gateway.pass(kHeldDoubleEvery);
   EXPECT_EQ(gateway.open_at("a").size(), 2 * kHeldAtOnce);
 }
 
