@@ -315,9 +315,8 @@ class Reader {
   template <typename T>
   static bool number(std::string_view from, std::uint64_t most, T& v) {
     std::uint64_t read = 0;
-    const char* const end = from.data() + from.size();
-    const auto [stop, error] = std::from_chars(from.data(), end, read);
-    if (error != std::errc{} || stop != end || read > most) return false;
+    const auto [stop, error] = std::from_chars(from.begin(), from.end(), read);
+    if (error != std::errc{} || stop != from.end() || read > most) return false;
     v = static_cast<T>(read);
     return true;
   }

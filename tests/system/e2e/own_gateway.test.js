@@ -195,7 +195,7 @@ describe('the gateway as a load balancer', { concurrency: 4 }, () => {
     assert.deepStrictEqual(all('suspicions'), []);
     change(site, {});
     const calm = { service: 'chat', hanging: [], dead: [], dropped: [], slow: [], failing: [], full: [], batching: ['a', 'b'], recovering: true,
-      repair_takes_us: 0, loaded: {}, avoided: [], spare: [], starting: [], preparing: [], stopped: false };
+      repair_takes_us: 0, loaded: {}, avoided: [], spare: [], starting: [], asleep: [], preparing: [], stopped: false };
     await eventually(() => assert.deepStrictEqual(all('suspicions').slice(-2), [calm, calm]));
   });
 

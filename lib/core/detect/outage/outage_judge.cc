@@ -184,7 +184,7 @@ void OutageJudge::add_held(const ServiceRecord& service, Tally& all, Time now) {
   all.still += balancer.held;
   all.still_for = std::max(all.still_for.value_or(held_for), held_for);
   const auto is_up = [](const WorkRecord& node) {
-    return node.balancer.gets_traffic || node.balancer.running > 0;
+    return (node.balancer.gets_traffic && !node.counters.is_asleep()) || node.balancer.running > 0;
   };
   if (held_for >= kOutageMinute && !any_node(service, is_up)) all.is_hopeless = true;
 }
