@@ -28,7 +28,8 @@ class AskedFor {
       if (!too_many_) members_[std::string(key)] = scan.value();
     });
     failed_ = scan.failed();
-    if (!members_.empty() && !failed_) before_end_ = {scan.position() - 1, 0};
+    if (members_.empty() || failed_) return;
+    before_end_ = body.substr(static_cast<std::size_t>(scan.position() - body.data()) - 1, 0);
   }
 
   [[nodiscard]] bool is_readable() const { return !failed_ && !too_many_; }
