@@ -331,7 +331,9 @@ void PartProcesses::sample(io::ProcessGroup group) {
     const bool works = reading.cpu - std::exchange(cpu, reading.cpu) >= kWorksFrom;
     const bool keeps_working = std::exchange(worked, works) && works;
     return [this, group, keeps_working, usage = std::move(reading)] {
-      if (keeps_working) pollers_->exits.hurry(kCloselyFor);
+      // Only the engine of `fettle up` has no peer to which its traffic could move at once.
+      const bool may_rest = core::unit_kind(unit_) == core::UnitKind::Up;
+      if (keeps_working || !may_rest) pollers_->exits.hurry(kCloselyFor);
       take_usage(usage);
       if (usage.details) state_.devices = usage.details->devices;
       follow_container(group);
