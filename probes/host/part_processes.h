@@ -36,7 +36,7 @@ class WrappedContainer;
 class PartProcesses {
  public:
   /// Its runtime tells of a process's end, but only /proc shows that the end has begun. That is
-  /// polled closely while the processes work, and else with each kRestingPollEvery.
+  /// polled closely, except while the engine of `fettle up` is idle.
   static constexpr core::Duration kPollEvery = std::chrono::milliseconds(20);
   static constexpr core::Duration kRestingPollEvery = std::chrono::milliseconds(500);
   static constexpr core::Duration kSampleEvery = std::chrono::seconds(1);
