@@ -123,8 +123,7 @@ void RunningMember::poll() {
 
 void RunningMember::end_if_frozen(const Child& child, int& silent_polls, const std::string& socket,
                                   core::Duration after) const {
-  const int step = rests() ? static_cast<int>(kRestingPollEvery / kPollEvery) : 1;
-  silent_polls = serves() && child.runs() ? silent_polls + step : 0;
+  silent_polls = serves() && child.runs() ? silent_polls + 1 : 0;
   if (silent_polls < after / kPollEvery) return;
   silent_polls = 0;
   // Without the folder it could not be asked, and no other could start.
